@@ -6,6 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { joinBytes } from "../../client/encoding/content.ts";
+import { fromFirstCharacter, isBinary } from "../binary.ts";
 import { isJsonType, type Piece, PIECE_BYTES } from "../copy/pieces.ts";
 import type { SourceStream } from "../copy/source.ts";
 import { CliError } from "../errors.ts";
@@ -24,7 +25,8 @@ class Masker {
   #recent: Uint8Array = new Uint8Array();
   /** The arrays that have those bytes, with their positions. */
   #open: { readonly bytes: Uint8Array; readonly at: number }[] = [];
-  #maskedTo = 0;
+  /** Where the matches end that a later one can overlap. The whole of a key overlaps its lines. */
+  #ends: number[] = [];
 
   constructor(secret: Secret) {
     this.#secret = secret;
@@ -43,6 +45,7 @@ class Masker {
       const searched = joinBytes([this.#recent, slice]);
       // Earlier matches are masked already, and would be misread if an escape was cut before them.
       const found = this.#secret.findIn(searched).filter(([, end]) => end > this.#recent.length);
+      this.#ends = this.#ends.filter((end) => end > from);
       this.#recent = searched.slice(-this.#secret.reach);
       this.length += slice.length;
       for (const [start, end] of found) this.#mask(from + start, from + end);
@@ -51,8 +54,9 @@ class Masker {
   }
 
   #mask(start: number, end: number): void {
-    if (start >= this.#maskedTo) this.matches++;
-    this.#maskedTo = Math.max(this.#maskedTo, end);
+    const overlapped = this.#ends.splice(this.#ends.findLastIndex((other) => other <= start) + 1);
+    this.matches += 1 - overlapped.length;
+    this.#ends.push(end);
     for (const { bytes, at } of this.#open) {
       bytes.fill(STAR, Math.max(0, start - at), Math.max(0, end - at));
     }
@@ -61,8 +65,8 @@ class Masker {
 
 /** A stream without a secret. */
 export interface MaskedStream extends SourceStream {
-  /** How many matches have been masked so far. */
-  readonly matches: { inMessages: number; inBase: number };
+  /** How many matches have been masked so far, and whether one was in binary data. */
+  readonly matches: { inMessages: number; inBase: number; isInBinary: boolean };
 }
 
 /**
@@ -71,7 +75,7 @@ export interface MaskedStream extends SourceStream {
  */
 export function maskedStream(plain: SourceStream, secret: Secret): MaskedStream {
   const { content_type, base, fold } = plain.description;
-  const matches = { inMessages: 0, inBase: 0 };
+  const matches = { inMessages: 0, inBase: 0, isInBinary: false };
   const isJson = isJsonType(content_type), hasJson = /json/i.test(content_type);
 
   function* messagesOf({ lengths }: Piece): Generator<[start: number, end: number]> {
@@ -80,10 +84,19 @@ export function maskedStream(plain: SourceStream, secret: Secret): MaskedStream 
     for (const length of lengths) yield [at, (at += length) - Number(isJson)];
   }
 
-  function checked(piece: Piece, before: Uint8Array | undefined): Piece {
-    if (before === undefined || isSame(before, piece.bytes)) return piece;
+  /** A file can span many messages, of which only the first has its header. */
+  let beginsAsBinary: boolean | undefined;
+
+  function checked(piece: Piece, before: Uint8Array): Piece {
+    if (!isJson && before.length > 0) {
+      beginsAsBinary ??= isBinary(before.subarray(0, piece.lengths[0]), content_type);
+    }
+    if (isSame(before, piece.bytes)) return piece;
     for (const range of messagesOf(piece)) {
-      checkJson(before.subarray(...range), piece.bytes.subarray(...range), "a message");
+      const old = before.subarray(...range), masked = piece.bytes.subarray(...range);
+      if (isSame(old, masked)) continue;
+      if (hasJson) checkJson(old, masked, "a message");
+      matches.isInBinary ||= beginsAsBinary || isBinary(fromFirstCharacter(old), content_type);
     }
     return piece;
   }
@@ -105,9 +118,9 @@ export function maskedStream(plain: SourceStream, secret: Secret): MaskedStream 
 
   async function* readBytes(offset: string): AsyncGenerator<Piece> {
     const masker = new Masker(secret);
-    const held: { piece: Piece; before: Uint8Array | undefined; end: number }[] = [];
+    const held: { piece: Piece; before: Uint8Array; end: number }[] = [];
     for await (const piece of plain.read(offset)) {
-      const before = hasJson ? piece.bytes.slice() : undefined;
+      const before = piece.bytes.slice();
       held.push({ piece, before, end: masker.add(piece.bytes).length });
       matches.inMessages = masker.matches;
       const settled = held.splice(0, held.findLastIndex(({ end }) => end <= masker.settledTo) + 1);
@@ -121,7 +134,9 @@ export function maskedStream(plain: SourceStream, secret: Secret): MaskedStream 
     // A stored state has no content type, and a fold reads a snapshot of any type as JSON.
     const mayBeJson = fold !== undefined || /json/i.test(base?.content_type ?? "json");
     const before = mayBeJson ? bytes.slice() : undefined;
+    const isBinaryBase = isBinary(bytes, base?.content_type);
     matches.inBase = new Masker(secret).add(bytes).matches;
+    matches.isInBinary ||= isBinaryBase && matches.inBase > 0;
     if (before) checkJson(before, bytes, "the snapshot or the fold's state");
     return bytes;
   }

@@ -136,3 +136,71 @@ Deno.test("Secret ignores what editors add, and refuses a text that hides nothin
     assert.throws(() => new Secret(bytesOf(input)), /is empty/);
   }
 });
+
+Deno.test("Secret refuses one line with white space at an end", () => {
+  for (
+    const input of ["key \r\n", " key\n", "key\t", "\nkey", "key\n \n", "key\u00a0", "\u200bkey"]
+  ) {
+    assert.throws(() => new Secret(bytesOf(input)), /remove the white space/);
+  }
+  // The last byte of this letter is a space in Latin-1.
+  for (const input of ["voilà", "  a\n  b "]) {
+    assert.equal(new Secret(bytesOf(input)).findIn(bytesOf(input)).length, 1);
+  }
+});
+
+const KEY_LINES = [
+  `${"Ab3/+xyz".repeat(8)}`,
+  `${"Qr".repeat(15)}==`,
+  "0f".repeat(16),
+  "aB3-_z".repeat(6),
+];
+const OTHER_LINES = [
+  "-----BEGIN OPENSSH PRIVATE KEY-----",
+  '"project_id": "a-long-name-of-a-project",',
+  "x".repeat(31),
+  "-".repeat(40),
+  "a_long_name_that_other_lines_have_too",
+];
+
+Deno.test("maskedStream() masks the Base64 and hex lines of a secret alone, and no others", async () => {
+  const log = (lines: string[]): string => lines.map((line) => `#7 0.3 ${line}\n`).join("");
+  const lines = [...OTHER_LINES, ...KEY_LINES];
+  const expected = log([...OTHER_LINES, ...KEY_LINES.map(({ length }) => "*".repeat(length))]);
+  for (const separator of ["\n", "\r\n", " \n    "]) {
+    const secret = lines.join(separator);
+    assert.deepEqual(await mask(secret, "text/plain", log(lines)), { text: expected, matches: 4 });
+    const { text } = await mask(secret, JSON_TYPE, JSON.stringify(log(lines)));
+    assert.equal(text, `${JSON.stringify(expected)},`);
+  }
+});
+
+Deno.test("maskedStream() counts a whole key once, even if its lines arrive first", async () => {
+  const key = [...KEY_LINES, "end"].join("\n");
+  const pages = key.split(/(?=\n)/).map((line) => [bytesOf(line)]);
+  assert.deepEqual(await maskPages(key, "text/plain", pages), {
+    text: "*".repeat(key.length),
+    matches: 1,
+  });
+});
+
+Deno.test("maskedStream() says whether a match is in binary data", async () => {
+  const rows: [boolean, ...messages: string[]][] = [
+    [true, "text\n", "\0\0\0\x06secret"],
+    [true, "text\n", "\0\0\0\x06sec", "ret"],
+    [true, "\x89DOC\0\x01", "text\n", "the secret in the middle of a file\n"],
+    [true, "\x81\xa3key\xa6secret"],
+    [false, "text\n", "\0\x01\x02", "the secret\n"],
+    [false, "\x1b[32mRen\xe9e has the secret\x1b[0m\r\n"],
+    [false, "5 \xe2", "\x82\xac for the secret \xe2\x82", "\xac"],
+  ];
+  for (const [expected, ...texts] of rows) {
+    const messages = texts.map((text) => Buffer.from(text, "latin1"));
+    for (const pages of [[messages], messages.map((one) => [one])]) {
+      const source = sourceOf("application/octet-stream", pages);
+      const masked = maskedStream(source, new Secret(bytesOf("secret")));
+      await Array.fromAsync(masked.read(""));
+      assert.deepEqual(masked.matches, { inMessages: 1, inBase: 0, isInBinary: expected });
+    }
+  }
+});

@@ -20,6 +20,15 @@ const SECRET_BYTES_MAX = 64 << 10;
 const DEPTH_MAX = 6;
 /** The size of a quote that is escaped at each of these levels. */
 const ESCAPED_BYTES_MAX = 2 ** DEPTH_MAX;
+/** A shorter line of a secret can be in other data by chance. */
+const KEY_LINE_BYTES_MIN = 32;
+
+/** Base64, which includes hex. */
+const BASE64 = /^[A-Za-z\d+/]+={0,2}$/;
+/** Its alphabet for URLs also fits names and headers, but few of those mix cases and digits. */
+const BASE64_URL = /^(?!-----)(?=.*[A-Z])(?=.*[a-z])(?=.*\d)[\w-]+={0,2}$/;
+/** Includes the invisible characters that come with text from a web page. */
+const SPACE_AT_AN_END = /^[\s\p{Cf}]|[\s\p{Cf}]$/u;
 
 const ESCAPE =
   /\\(?:["\\/bfnrt]|u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|u[\da-fA-F]{4})/g;
@@ -35,16 +44,27 @@ export class Secret {
   readonly reach: number;
   readonly #forms: readonly string[];
 
-  /** @throws {UsageError} if there is nothing to mask */
+  /** @throws {UsageError} if there is nothing to mask, or if it may not be what the user means */
   constructor(input: Uint8Array) {
     // Editors and `echo` add a byte order mark or a line break, which the stream doesn't have.
     const text = textOf(input).replace(/^\xef\xbb\xbf/, "").replace(/[\r\n]+$/, "");
     if (/^[* \t\r\n]*$/.test(text)) {
       throw new UsageError("the secret on standard input is empty, or has only * and spaces");
     }
+    const decoded = Buffer.from(text, "latin1").toString();
+    const lines = decoded.split(/[\r\n]/).map((line) => line.trim()).filter((line) => line !== "");
+    // With the space, most places would stay readable. Without it, " Kim " would match "Kimberly".
+    if (lines.length <= 1 && SPACE_AT_AN_END.test(decoded)) {
+      throw new UsageError(
+        "the secret begins or ends with white space, so it would stay readable wherever that is " +
+          "missing; remove the white space (in cmd.exe, write echo SECRET| without a space)",
+      );
+    }
     // A terminal turns each line break into CR LF.
     const withCr = text.replace(/\r?\n/g, "\r\n");
-    this.#forms = [...new Set([text, withCr, text.replaceAll("\r\n", "\n")])];
+    // Builds print a key with a prefix on each line, such as the time.
+    const keyLines = lines.filter(isKeyLine);
+    this.#forms = [...new Set([text, withCr, text.replaceAll("\r\n", "\n"), ...keyLines])];
     this.length = text.length;
     this.hasStars = text.includes("*");
     this.reach = withCr.length * ESCAPED_BYTES_MAX;
@@ -77,6 +97,11 @@ export class Secret {
     }
     return merged(found);
   }
+}
+
+/** Whether a line is key material, rather than a header or a field that other data has, too. */
+function isKeyLine(line: string): boolean {
+  return line.length >= KEY_LINE_BYTES_MIN && (BASE64.test(line) || BASE64_URL.test(line));
 }
 
 function textOf({ buffer, byteOffset, length }: Uint8Array): string {

@@ -13,6 +13,7 @@ import { captureRedactable, deadLetterStreamsOf } from "../redact/obstacles.ts";
 import { PatientRemote } from "../redact/patient_remote.ts";
 import { Secret } from "../redact/secret.ts";
 import { failUnchanged, swap } from "../redact/swap.ts";
+import { shellWord } from "../shell.ts";
 import { parseStreamName } from "../streams.ts";
 import { aboutCopies } from "./rm.ts";
 
@@ -21,11 +22,19 @@ const NOT_FOUND =
 
 type OnPiece = (piece: Piece) => void;
 
+/** Options of {@linkcode redact}. */
+export interface RedactOptions {
+  /** Mask the secret, instead of only counting the matches. */
+  readonly yes?: boolean;
+  /** Accept matches in binary data. */
+  readonly binary?: boolean;
+}
+
 /** Masks the secret on standard input in a stream's messages, and in its snapshot or fold state. */
 export async function redact(
   context: Context,
   name: string,
-  { yes = false }: { readonly yes?: boolean },
+  { yes = false, binary = false }: RedactOptions,
 ): Promise<void> {
   const { machine, screen } = context, { bucket, key } = parseStreamName(name);
   pathsOf(key); // throws for an invalid name
@@ -39,7 +48,8 @@ export async function redact(
     screen.progress(`${formatSize(size += bytes.length)} ${done}`);
 
   const found = await captureRedactable(remote, key, secret).catch(failUnchanged);
-  const matches = await check(remote, key, found.stream, secret, progress("searched"))
+  const checking = { binary, usesCmd: machine.usesCmd, onPiece: progress("searched") };
+  const matches = await check(remote, key, found.stream, secret, checking)
     .catch(failUnchanged);
   const result = { stream: `/${key}`, matches, masked: yes };
   const places = plural(matches, "place");
@@ -73,31 +83,51 @@ export async function redact(
   }
 }
 
-/** Returns the number of matches. @throws {CliError} unless masking them removes the secret */
+/**
+ * Returns the number of matches.
+ *
+ * @throws {CliError} unless masking them removes the secret, and leaves the rest readable
+ */
 async function check(
   remote: Remote,
   name: string,
   stream: CapturedStream,
   secret: Secret,
-  onPiece: OnPiece,
+  { binary, usesCmd, onPiece }: { binary: boolean; usesCmd?: boolean; onPiece: OnPiece },
 ): Promise<number> {
+  const hasSecret = async (source: SourceStream): Promise<boolean> =>
+    (await search(source, secret, onPiece)).matches > 0;
   for (const other of await deadLetterStreamsOf(remote, name, stream)) {
     const { stream: letters } = await describePath(remote, other);
-    if (letters && await count(ursulaStream(remote, other, letters), secret, onPiece) > 0) {
-      throw new CliError(`dead letters quote the secret; redact /${other} first`);
+    if (letters && await hasSecret(ursulaStream(remote, other, letters))) {
+      const word = shellWord(`/${other}`, usesCmd);
+      throw new CliError(`dead letters quote the secret; redact ${word} first`);
     }
   }
-  const plain = ursulaStream(remote, name, stream), matches = await count(plain, secret, onPiece);
+  const plain = ursulaStream(remote, name, stream);
+  const { matches, isInBinary } = await search(plain, secret, onPiece);
   if (matches === 0) throw new CliError(`found no match; ${NOT_FOUND}`);
-  if (secret.hasStars && await count(maskedStream(plain, secret), secret, onPiece) > 0) {
+  if (isInBinary && !binary) {
+    throw new CliError(
+      "the secret is in binary data, such as a document with checksums, which masking can make " +
+        "unreadable for good; remove it with the program that wrote it and store the result as a " +
+        "new stream, or add --binary to mask it anyway",
+    );
+  }
+  if (secret.hasStars && await hasSecret(maskedStream(plain, secret))) {
     throw new CliError("the masks would form the secret again; leave out the * at its ends");
   }
   return matches;
 }
 
-async function count(plain: SourceStream, secret: Secret, onPiece: OnPiece): Promise<number> {
+async function search(
+  plain: SourceStream,
+  secret: Secret,
+  onPiece: OnPiece,
+): Promise<{ matches: number; isInBinary: boolean }> {
   const masked = maskedStream(plain, secret), { base, first_offset } = plain.description;
   if (base !== undefined) await masked.base();
   for await (const piece of masked.read(first_offset)) onPiece(piece);
-  return masked.matches.inMessages + masked.matches.inBase;
+  const { inMessages, inBase, isInBinary } = masked.matches;
+  return { matches: inMessages + inBase, isInBinary };
 }

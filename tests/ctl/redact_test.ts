@@ -204,6 +204,41 @@ Deno.test("redact refuses streams that it can't replace, or that would keep the 
   await refuses("stars", /form the secret again/, "abc*");
 });
 
+Deno.test("redact only masks binary messages and snapshots with --binary", async () => {
+  const document = `DOC\0\0\0\x0c${SECRET}`;
+  await must(node(), "PUT", "/v1/stream/binary/changes", BYTES, document);
+  await create("/binary/saved", [1]);
+  await must(node(), "PUT", "/binary/saved/snapshot/2", BYTES, document);
+  for (const [path, read] of [["/binary/changes", ""], ["/binary/saved", "/snapshot/2"]] as const) {
+    await assertRefused(node(), path, /nothing was masked: .*binary data.*add --binary/);
+    const dry = await redact(node(), path, { args: [] });
+    assert.deepEqual([dry.code, /add --binary/.test(dry.stderr)], [1, true]);
+    await mustRedact(node(), path, { args: ["--binary"] });
+    assert.equal(await textAt(node(), path + read), document);
+    await mustRedact(node(), path, { args: ["--binary", "--yes"] });
+    assert.equal(await textAt(node(), path + read), document.replace(SECRET, STARS));
+  }
+});
+
+Deno.test("redact masks a log whose binary snapshot has no match", async () => {
+  await must(node(), "PUT", "/v1/stream/binary/log", BYTES, `\x1b[32m${SECRET}\x1b[0m\r\n`);
+  await must(node(), "PUT", "/binary/log/snapshot/0", BYTES, "\0\x01");
+  await mustRedact(node(), "/binary/log");
+  assert.equal(await textAt(node(), "/binary/log?offset=0"), `\x1b[32m${STARS}\x1b[0m\r\n`);
+});
+
+Deno.test("redact quotes the name of the dead-letter stream that it suggests", async () => {
+  await using server = await startSmall(1);
+  const app = new JobApp(server), name = "jobs/failed;x";
+  await app.subscribe(name);
+  await app.add("a", "broken");
+  await app.work("broken");
+  const [letter] = await Array.fromAsync(app.subscription.failed());
+  await operating(server).json("subscriptions", "discard", "mailer", `${letter?.id}`);
+  const { stderr } = await redact(server, "/jobs/in/a", { secret: "broken" });
+  assert.ok(stderr.includes(`redact ${shellWord(`/${name}`)} first`), stderr);
+});
+
 Deno.test("redact refuses open jobs and dead letters, and keeps finished jobs finished", async () => {
   await using server = await startSmall(2);
   const app = new JobApp(server), path = "/jobs/in%2Fa", name = "/jobs/in/a";
