@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { endOfCharacters, joinBytes } from "../client/encoding/content.ts";
+import { readableText } from "./binary.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -79,10 +80,12 @@ export class AsObjects implements Format {
     try {
       data = `"text":${JSON.stringify(decoder.decode(all.subarray(0, end)))}`;
     } catch {
-      // The data isn't text. So at the end of the stream, or of a message with a time, also print
+      // The data isn't UTF-8. So at the end of the stream, or of a message with a time, also print
       // the last bytes, even if they look like the start of a UTF-8 character.
       if (isEnd || this.#stream !== undefined) end = all.length;
       data = base64(all.subarray(0, end));
+      const text = readableText(all.subarray(0, end));
+      if (text !== undefined) data = `"text":${JSON.stringify(text)},${data}`;
     }
     this.#rest = all.slice(end);
     const next = from + bytes.length - this.#rest.length;

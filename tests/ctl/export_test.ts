@@ -33,6 +33,19 @@ Deno.test("an export keeps binary messages apart, even if one ends like half a c
   assert.deepEqual(objects.map(({ base64 }) => base64), ["/+Y=", "/wA="]);
 });
 
+Deno.test("text with an invalid byte is printed as text, and exactly as base64", () => {
+  const message = Buffer.from("hello Ren\xe9e\nERROR disk full\n", "latin1");
+  for (const format of [new AsObjects(), new AsObjects("/a/b")]) {
+    const lines = format.encode({ messages: [message], offsets: ["0"], upToDate: true });
+    assert.deepEqual(
+      objectsIn(Buffer.from(lines).toString()).map(({ text, base64 }) => [text, base64]),
+      [
+        ["hello Ren\ufffde\nERROR disk full\n", message.toString("base64")],
+      ],
+    );
+  }
+});
+
 Deno.test("cat prints the streams below a folder, whatever their types", async () => {
   const startMs = Date.now();
   await given("mixed/1/a", "text/plain", "one\n", "two");
