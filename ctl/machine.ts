@@ -44,9 +44,12 @@ export interface Files {
 
 /** What ursulactl needs from its environment. Tests replace it. */
 export interface Machine {
+  /** @throws {UsageError} if it is a directory */
   readonly stdin: ReadableStream<Uint8Array>;
   /** Whether standard input is a terminal. @default false */
   readonly isInteractive?: boolean;
+  /** Whether standard input is a regular file. @default false */
+  readonly isInputFile?: boolean;
   /** Asks for a text in the terminal, without showing it. */
   readHidden?(prompt: string): Promise<string>;
   /** When the command began, by `performance.now()`. @default when it is parsed */

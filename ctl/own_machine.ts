@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, fstatSync, type Stats } from "node:fs";
 import { open, readdir, readFile, rename, stat, unlink } from "node:fs/promises";
 import { constants } from "node:os";
 import { dirname } from "node:path";
@@ -16,7 +16,7 @@ import { type FileLock, lockedFile } from "../io/lock.ts";
 import { isWindows } from "../io/runtime.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { AHEAD_BYTES } from "./arrivals.ts";
-import { BrokenPipe } from "./errors.ts";
+import { BrokenPipe, UsageError } from "./errors.ts";
 import type { Files, Machine, Output } from "./machine.ts";
 
 /** The default width, for a terminal that doesn't report one. */
@@ -114,15 +114,31 @@ async function unlessMissing<T, F>(result: Promise<T>, fallback: F): Promise<T |
   }
 }
 
+/** Returns undefined if the system can't describe standard input, such as a console of Windows. */
+function inputStats(): Stats | undefined {
+  try {
+    return fstatSync(0);
+  } catch {
+    return undefined;
+  }
+}
+
 /** The machine that this process runs on. */
 export const ownMachine: Machine = {
   get stdin() {
+    // The runtime would present it as empty.
+    if (inputStats()?.isDirectory()) {
+      throw new UsageError("standard input is a directory; redirect it from a file or a pipe");
+    }
     // The default strategy counts chunks instead of bytes, and so reads gigabytes ahead.
     const strategy = { highWaterMark: AHEAD_BYTES, size: ({ length }: Uint8Array) => length };
     return Readable.toWeb(process.stdin, { strategy }) as unknown as ReadableStream<Uint8Array>;
   },
   get isInteractive() {
     return process.stdin.isTTY === true;
+  },
+  get isInputFile() {
+    return inputStats()?.isFile() === true;
   },
   readHidden,
   stdout: outputTo(process.stdout),

@@ -9,16 +9,15 @@ import { hasCode } from "../../client/mod.ts";
 import { createEncoder } from "../../client/writing/source.ts";
 import { arrivalsOf } from "../arrivals.ts";
 import type { Context } from "../context.ts";
-import { CliError, Interrupted } from "../errors.ts";
+import { CliError } from "../errors.ts";
 import { batchesOfLines, inUtf8 } from "../lines.ts";
 import { plural } from "../output.ts";
 import { whyFailed } from "../streams.ts";
+import { Interruption } from "./interruption.ts";
 import type { Writer } from "./writer.ts";
 
 /** The largest message of `--stream`. */
 const PIECE_BYTES_MAX = 64 * 1024;
-/** Ctrl-C also reaches the program that writes the input. It has this long for its last words. */
-const LAST_WORDS_MS = 1_000;
 
 /**
  * Decodes UTF-8. It drops a leading byte order mark, so that the input can be several concatenated
@@ -36,39 +35,31 @@ interface Pipe {
 }
 
 /**
- * Appends standard input up to its end. After a signal, it stores what has arrived, and fails.
+ * Appends standard input up to its end. After a signal, it stores what still arrives, and fails.
  *
  * @returns how many lines or bytes the input had
  * @throws {CliError} that says how much of the input is stored
  */
 export async function pipe(
-  { machine, screen }: Context,
+  context: Context,
+  input: ReadableStream<Uint8Array>,
   writer: Writer,
   unit: "line" | "byte",
 ): Promise<number> {
-  const stop = new AbortController();
+  using interruption = new Interruption(context);
+  const { stop } = interruption;
   let count = 0;
-  let signal: "SIGINT" | "SIGTERM" | undefined;
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const interrupted = () => new Interrupted(`after ${plural(count, unit)}`, signal);
-  const unlisten = machine.onInterrupt((received = "SIGINT") => {
-    if (signal !== undefined) return machine.exit(interrupted().exitCode);
-    signal = received;
-    timer = setTimeout(() => stop.abort(), LAST_WORDS_MS);
-  });
-  const advance = (more: number) => screen.progress(`${plural(count += more, unit)} appended`);
+  const advance = (more: number) =>
+    context.screen.progress(`${plural(count += more, unit)} appended`);
   try {
     const copy = unit === "line" ? copyLines : copyBytes;
-    await copy({ input: machine.stdin, writer, stop: stop.signal, advance });
+    await copy({ input, writer, stop, advance });
   } catch (error) {
-    if (error !== stop.signal.reason) {
+    if (error !== stop.reason) {
       throw new CliError(`after ${plural(count, unit)}: ${whyFailed(error)}`);
     }
-  } finally {
-    unlisten();
-    clearTimeout(timer);
   }
-  if (signal !== undefined) throw interrupted();
+  interruption.throwIfReceived(`after ${plural(count, unit)}`);
   return count;
 }
 

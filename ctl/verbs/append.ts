@@ -1,11 +1,13 @@
 import { isJson } from "../../client/encoding/content.ts";
 import { hasStatus, ignoreErrors } from "../../client/errors.ts";
-import type { LaterOptions, Stream } from "../../client/mod.ts";
+import { hasCode, type LaterOptions, type Stream } from "../../client/mod.ts";
 import { DURATION_SECONDS_MAX, parseTimestamp, withZuluZone } from "../../protocol/mod.ts";
+import { Interruption } from "../append/interruption.ts";
 import { pipe } from "../append/pipe.ts";
 import { Writer } from "../append/writer.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
+import { parseJson } from "../http.ts";
 import { inUtf8, SPLIT_ADVICE, wholeOf } from "../lines.ts";
 import { type Amount, BARE_AGE_MS_MIN } from "../options.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
@@ -46,15 +48,17 @@ export async function append(
   const later = laterOf(options);
   checkExpiry(options);
   context.refuseManifestFromStdin();
+  // This can throw, so it comes before a stream is created.
+  const input = options.dryRun === true ? undefined : context.machine.stdin;
   const ursula = await context.streams();
   const contentType = await prepare(ursula.stream(key), options);
-  if (options.dryRun === true) {
+  if (input === undefined) {
     await screen.result({ stream: name, content_type: contentType, dry_run: true });
     return await screen.line(`dry run: would append to ${name} as ${contentType}`);
   }
   const writer = new Writer(ursula, key, contentType, options.stream !== true);
   if (later !== undefined) {
-    const body = await wholeInput(context, contentType, options);
+    const body = await wholeInput(context, input, contentType, options);
     const { id = null, deliverAt } = await writer.stream.append(body, later);
     const at = deliverAt?.toISOString() ?? null;
     await screen.result({ stream: name, messages: 1, id, deliver_at: at });
@@ -63,9 +67,9 @@ export async function append(
     );
   }
   let lines: number | undefined;
-  if (options.lines === true) lines = await pipe(context, writer, "line");
-  else if (options.stream === true) await pipe(context, writer, "byte");
-  else await sendWhole(writer, await wholeInput(context, contentType, options));
+  if (options.lines === true) lines = await pipe(context, input, writer, "line");
+  else if (options.stream === true) await pipe(context, input, writer, "byte");
+  else await sendWhole(writer, await wholeInput(context, input, contentType, options));
   const nextOffset = options.close === true ? await writer.close() : writer.offset ?? "";
   const messages = lines ?? writer.messages;
   await screen.result({ stream: name, messages, next_offset: nextOffset });
@@ -74,11 +78,15 @@ export async function append(
 
 /** Reads the input as one message. It may only be empty if there is a stream to close. */
 async function wholeInput(
-  { machine: { stdin } }: Context,
+  context: Context,
+  input: ReadableStream<Uint8Array>,
   contentType: string,
   { close }: AppendOptions,
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const body = await wholeOf(isJson(contentType) ? inUtf8(stdin) : stdin, BODY_BYTES_MAX);
+  using interruption = new Interruption(context);
+  const read = input.pipeThrough(new TransformStream(), { signal: interruption.stop });
+  const body = await wholeOf(isJson(contentType) ? inUtf8(read) : read, BODY_BYTES_MAX)
+    .finally(() => interruption.throwIfReceived("nothing was appended"));
   if (body.length > 0 || close === true) return body;
   throw new CliError("standard input is empty; nothing was appended");
 }
@@ -87,7 +95,16 @@ async function sendWhole(writer: Writer, body: Uint8Array<ArrayBuffer>): Promise
   const failure = body.length > 0 && await writer.send([body]);
   if (!failure) return;
   const { error } = failure;
+  if (hasCode(error, "invalid_json") && isJsonLines(body)) {
+    throw new CliError("the input has several JSON values; to append one per line, add --lines");
+  }
   throw hasStatus(error, 413) ? new CliError(`${whyFailed(error)}; ${SPLIT_ADVICE}`) : error;
+}
+
+/** Whether the first two lines that aren't blank are JSON values. */
+function isJsonLines(body: Uint8Array): boolean {
+  const lines = new TextDecoder().decode(body).trim().split(/\n\s*/, 2);
+  return lines.length === 2 && lines.every((line) => parseJson(line) !== undefined);
 }
 
 /** @throws {UsageError} */

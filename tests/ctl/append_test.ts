@@ -6,6 +6,9 @@ import { Ursula } from "../../client/mod.ts";
 import { eventually } from "../eventually.ts";
 import { start } from "../http/client.ts";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
+import { pause } from "../http/expect.ts";
+import { ON_DENO } from "../nodejs/program.ts";
+import { needing } from "../platform.ts";
 import { serverFixture, SMALL } from "../server.ts";
 import { ctl, type CtlOptions } from "./ctl.ts";
 import { Front } from "./front.ts";
@@ -147,7 +150,7 @@ Deno.test("input isn't read far ahead of a server that doesn't respond", async (
   }
 });
 
-Deno.test("after Ctrl-C, a pipe stores the writer's last words, and doesn't close", async () => {
+Deno.test("after Ctrl-C, a pipe stores the writer's cleanup, and doesn't close", async () => {
   for (const [mode, ends] of [["--stream", true], ["--lines", false]] as const) {
     const { stdin, write, end } = openInput();
     let interrupt = () => {};
@@ -157,15 +160,65 @@ Deno.test("after Ctrl-C, a pipe stores the writer's last words, and doesn't clos
     write("one\n");
     await stored(name, "one\n");
     interrupt();
+    await pause(1_200);
     write(ends ? "bye\n" : "bye\nhalf a li");
+    await stored(name, "one\nbye\n");
     if (ends) end();
+    else interrupt();
     const { code, stderr } = await running;
     assert.equal(code, 130);
-    assert.equal(stderr, `ursulactl: append: interrupted: after ${ends ? "8 bytes" : "2 lines"}\n`);
+    assert.equal(
+      stderr.replace(/^interrupted: waiting .*\n/, "WAITING\n"),
+      `WAITING\nursulactl: append: interrupted: after ${ends ? "8 bytes" : "2 lines"}\n`,
+    );
     assert.equal((await messagesOf(name)).join(""), "one\nbye\n");
     assert.equal((await streamOf(name).info())?.closed, false);
   }
 });
+
+Deno.test("after Ctrl-C, the input of one message is read on, but isn't stored", async () => {
+  for (const ends of [true, false]) {
+    let interrupt = () => {}, pulls = 0;
+    const stdin = new ReadableStream<Uint8Array>({
+      async pull(to) {
+        await pause(1);
+        if (++pulls === 1 || pulls === 20 && !ends) interrupt();
+        if (pulls < 20) to.enqueue(Buffer.from("line\n"));
+        else if (ends) to.close();
+      },
+    }, { highWaterMark: 0 });
+    const line = ["append", "/pipes/partial", "--close", ...TEXT, "--url", server().url];
+    const { code, stderr } = await ctl(line, { stdin, onStart: (stop) => interrupt = stop });
+    assert.deepEqual([code, pulls], [130, 20]);
+    assert.match(stderr, /interrupted: nothing was appended\n$/);
+    const info = await streamOf("partial").info();
+    assert.deepEqual([Number(info?.offset), info?.closed], [0, false]);
+  }
+});
+
+Deno.test("the error for JSON Lines names --lines, and other invalid JSON keeps its cause", async () => {
+  const json = JSON_LINES.slice(1);
+  for (const input of ['{"a":1}\n{"a":2}\n', '\ufeff\r\n"a"\r\n\r\n2']) {
+    const { code, stderr } = await append("unlined", json, input);
+    assert.deepEqual([code, /add --lines\n$/.test(stderr)], [1, true], stderr);
+  }
+  assert.match((await append("unlined", json, '{\n"a":1\n}\n{\n}')).stderr, /as an array/);
+  assert.match((await append("unlined", json, "[1]\n// one")).stderr, /a comment/);
+  assert.deepEqual(await messagesOf("unlined"), []);
+});
+
+Deno.test(
+  needing("a POSIX shell", "a directory as input neither creates nor closes a stream"),
+  async () => {
+    const program = ON_DENO.map((part) => part.replace(/mod\.ts$/, "ctl/mod.ts"));
+    const line = ["append", "/pipes/folder", "--stream", "--close", ...TEXT, "--url", server().url];
+    const args = ["-c", '"$@" < .', "sh", ...program, ...line];
+    const { code, stderr } = await new Deno.Command("sh", { args }).output();
+    assert.equal(code, 1);
+    assert.match(Buffer.from(stderr).toString(), /standard input is a directory/);
+    assert.equal(await streamOf("folder").info(), undefined);
+  },
+);
 
 Deno.test("a pipe neither continues in a new stream with its name, nor closes that", async () => {
   for (const rest of ["", "two"]) {
