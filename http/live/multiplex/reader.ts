@@ -487,7 +487,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const { facts, next: to } = plan;
     const closed = plan.upToDate && facts.closed;
     const bytes = joinSlices(plan.slices);
-    const trimmed = this.#trimmed(stream, plan.from);
+    const trimmed = this.#trimmed(stream, plan);
     if (bytes.length > 0) {
       this.#send(
         stream,
@@ -509,8 +509,13 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
    * Returns the `trimmed` flag for a stream's next event: true if the client asked for it and
    * the data begins (at `from`) after the reader's position, because messages were deleted.
    */
-  #trimmed({ position }: FollowedStream, from: number): true | undefined {
-    return this.#wanted.reportsTrimmed && from > position ? true : undefined;
+  #trimmed(
+    { position }: FollowedStream,
+    { facts, from }: Pick<ReadPlan, "facts" | "from">,
+  ): true | undefined {
+    // What a fork lacks before its anchor are messages of its source.
+    const first = facts.origin?.anchor ?? 0;
+    return this.#wanted.reportsTrimmed && from > (position || first) ? true : undefined;
   }
 
   /** Sends an event in parts, because it is too long to keep it in memory for a client. */
@@ -523,7 +528,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   ): Promise<void> {
     const { facts } = plan;
     const closed = facts.closed && end === facts.tail;
-    const trimmed = this.#trimmed(stream, plan.from);
+    const trimmed = this.#trimmed(stream, plan);
     const event = new LongEvent({ name: stream.name, facts, to: end, closed, trimmed });
     stream.moveTo(feed, end, closed);
     await this.#writer.writeLong(partsOf(event));
