@@ -132,6 +132,8 @@ export interface CapturedStream extends StreamDescription {
   readonly term_ms?: number | undefined;
   readonly created_ms: number;
   readonly written_ms: number;
+  /** Changes with the stream's settings and snapshots, and when it gets open jobs. */
+  readonly fingerprint?: string | undefined;
   /**
    * If the stream's latest writes were deliveries of scheduled messages: its write time and its
    * tail position before these deliveries.
@@ -255,7 +257,7 @@ export interface CopyStep extends Partial<WorkState> {
 export interface CopyPublication {
   /** The stream that must currently be at the path. If omitted, the path must be free. */
   readonly replaces?:
-    | { readonly incarnation: string; readonly tail: number; readonly written_ms: number }
+    | Pick<CapturedStream, "incarnation" | "written_ms" | "fingerprint"> & { readonly tail: number }
     | undefined;
   readonly ttl?: number | undefined;
   readonly has_default_ttl?: boolean | undefined;

@@ -1,12 +1,13 @@
 /**
  * Replaces a stream with a masked copy of itself. The copy is built as a hidden draft, and one log
- * entry swaps the two, unless somebody has written to the stream.
+ * entry swaps the two, unless somebody has changed the stream.
  *
  * @module
  */
 
 import { isDeepStrictEqual } from "node:util";
 import type { CapturedStream, CopiedSettings } from "../../protocol/mod.ts";
+import { CallError } from "../client.ts";
 import type { Piece } from "../copy/pieces.ts";
 import { noteOf, originOf } from "../copy/progress.ts";
 import type { Remote } from "../copy/remote.ts";
@@ -18,6 +19,8 @@ import { CliError, messageOf } from "../errors.ts";
 import { maskedStream } from "./masked_stream.ts";
 import { captureRedactable, type Redactable } from "./obstacles.ts";
 import type { Secret } from "./secret.ts";
+
+const NEWS = "it has new data, settings or jobs";
 
 /**
  * Presents exactly the inherited settings of a stream as those of its bucket. A copy then has the
@@ -67,11 +70,11 @@ export async function swap(
     delayedCursors: () => undefined,
     ...{ target, name, run, onPiece },
     ...{ keepsIds: true, isLive: true, wakes: false, retention: "source" },
-    // The swap itself only notices appends and forks.
+    // Before command version 24, the swap itself only notices appends and forks.
     async beforePublishing() {
       const { stream: now } = await captureRedactable(remote, name, secret);
       if (!isDeepStrictEqual(factsOf(now), factsOf(stream))) {
-        throw new Changed("it has new data or settings");
+        throw new Changed(NEWS);
       }
       isSent = true;
     },
@@ -106,7 +109,9 @@ export function failUnchanged(error: unknown): never {
 
 /** The errors of a copy speak of a source and a target, so prefer what the server has said. */
 function detailOf(error: Changed | Conflict): string {
-  return error instanceof Conflict ? "messages were deleted" : messageOf(error.cause ?? error);
+  if (error instanceof Conflict) return "messages were deleted";
+  const { cause = error } = error;
+  return cause instanceof CallError && cause.code === "offset_mismatch" ? NEWS : messageOf(cause);
 }
 
 /** What clients can change. Retention and folds repeat their work in the copy. */

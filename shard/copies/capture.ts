@@ -14,6 +14,8 @@ import type {
   WorkState,
 } from "../../protocol/mod.ts";
 import { COPY_INPUT } from "../../stream/copies/commands.ts";
+import { hasOpenJobs } from "../../stream/copies/cursors.ts";
+import { fingerprintOf } from "../../stream/copies/publish.ts";
 import {
   cursorsOf,
   type GroupState,
@@ -67,6 +69,7 @@ export function captureStream(
     term_ms: state.termStarts.at(-1)?.stampMs,
     created_ms: stream.createdAtMs,
     written_ms: stream.lastWriteAtMs,
+    fingerprint: fingerprintOf(state, stream),
     before_deliveries: rare?.beforeDeliveries,
     copied_ms: rare?.copy?.writtenMs,
     touched_ms: rare?.ttlSeconds === undefined ? undefined : rare.touchedMs,
@@ -92,8 +95,7 @@ function summaryOfWork(
   stream: Stream,
 ): Pick<CapturedStream, "has_open_jobs" | "has_inputs"> {
   return {
-    has_open_jobs: cursorsOf(state, stream)
-      .some(({ position, letters }) => position < stream.tail || letters.length > 0),
+    has_open_jobs: hasOpenJobs(state, stream),
     has_inputs: stream.rare?.inputs?.keys().some((input) => input !== COPY_INPUT) ?? false,
   };
 }

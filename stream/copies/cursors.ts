@@ -35,6 +35,12 @@ export function cursorsOf(
   })).sort((one, other) => one.subscription < other.subscription ? -1 : 1);
 }
 
+/** Whether any subscription has unprocessed events or unresolved dead letters in a stream. */
+export function hasOpenJobs(state: GroupData, stream: Stream): boolean {
+  return cursorsOf(state, stream)
+    .some(({ position, letters }) => position < stream.tail || letters.length > 0);
+}
+
 function positionOf(cursorSet: CursorSet, stream: Stream): number | undefined {
   return cursorSet.cursors.get(stream)?.position ?? beginningFor(cursorSet, stream);
 }

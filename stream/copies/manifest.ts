@@ -60,7 +60,9 @@ const cursor = {
 
 export type Publication = ObjectOf<typeof publication>;
 const publication = {
-  replaces: optional(record({ incarnation: text, tail: uint, written_ms: uint })),
+  replaces: optional(
+    record({ incarnation: text, tail: uint, written_ms: uint, fingerprint: optional(text) }),
+  ),
   ttl: optional(uint),
   has_default_ttl: optional(flag),
   expires_ms: optional(integer),

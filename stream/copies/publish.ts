@@ -4,32 +4,62 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import { changeFold } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
-import { rareOf, RareParts, refuse, type Stream, updateSize } from "../stream.ts";
+import {
+  pendingOf,
+  rareOf,
+  RareParts,
+  refuse,
+  retentionOf,
+  type Stream,
+  updateSize,
+} from "../stream.ts";
 import { copyText } from "../text.ts";
 import { deadlineOf } from "../write/deadlines.ts";
 import { setRetention } from "../write/retention.ts";
+import { hasOpenJobs } from "./cursors.ts";
 import { finalKeyOf } from "./drafts.ts";
 import type { Publication } from "./manifest.ts";
+
+/**
+ * Returns a text that changes with what clients can change in a stream without writing to it: its
+ * limits, its fold, its snapshots, and whether it has open jobs. Log entries contain this text, so
+ * its form must not change.
+ */
+export function fingerprintOf(state: GroupData, stream: Stream): string {
+  const { retention: own, snapshot } = stream.rare ?? {};
+  return [
+    ...[own, retentionOf(stream)].flatMap((limits) => [limits?.maxAgeSeconds, limits?.maxBytes]),
+    state.folds.of(stream)?.version,
+    // A snapshot that names a fold is that fold's work, which the copy repeats.
+    snapshot?.fold === undefined ? snapshot?.number : undefined,
+    pendingOf(stream).at(-1)?.number,
+    hasOpenJobs(state, stream),
+  ].join();
+}
 
 /**
  * Checks whether a finished draft may take its final path. Returns a refusal if the stream at that
  * path isn't the expected one, or can't be replaced.
  */
 export function refusePublication(
-  { streams, paths }: GroupData,
+  state: GroupData,
   draft: Stream,
   { replaces }: Publication,
 ): Outcome | undefined {
+  const { streams, paths, commandVersion } = state;
   const key = finalKeyOf(draft.key), old = streams.get(key);
   // Never replace a fork, because its path can belong to another group. Never replace a stream that
   // has forks, because they need its data.
   if (paths.get(key) || old?.rare?.fork || old?.rare?.forks) return { refused: "stream_exists" };
   if (old === undefined) return replaces && { refused: "stream_not_found" };
   if (old.incarnation !== replaces?.incarnation) return refuse("incarnation_mismatch", old);
-  const isSame = old.tail === replaces.tail && old.lastWriteAtMs === replaces.written_ms;
+  const seen = commandVersion >= SINCE.checkedSwaps ? replaces.fingerprint : undefined;
+  const isSame = old.tail === replaces.tail && old.lastWriteAtMs === replaces.written_ms &&
+    (seen === undefined || seen === fingerprintOf(state, old));
   return isSame ? undefined : refuse("offset_mismatch", old);
 }
 

@@ -8,6 +8,7 @@ import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
 import { cursorsOf } from "./cursors.ts";
 import { draftKeyOf } from "./drafts.ts";
 import type { CopiedCursor, Manifest } from "./manifest.ts";
+import { fingerprintOf } from "./publish.ts";
 
 const KEY = "demo/a", DRAFT = draftKeyOf(KEY);
 const ALL = { id: "/all", version: 1 };
@@ -135,6 +136,17 @@ Deno.test("a draft only replaces the stream that its sender has seen", () => {
     assert.equal(step(DRAFT, { publish: {} }), "incarnation_mismatch");
     script.run(rows);
     assert.equal(step(DRAFT, { publish: { replaces } }, "new"), refusal, rows);
+  }
+});
+
+Deno.test("from version 24, a draft doesn't replace a stream with another fingerprint", () => {
+  for (const [version, outcome] of [[23, "created tail=1"], [24, "offset_mismatch"]]) {
+    const { script, state, step, stream } = given(`use ${version}\nput demo/a body=old`);
+    const seen = replacing(state, KEY) ?? assert.fail();
+    const replaces = { ...seen, fingerprint: fingerprintOf(state, stream()) };
+    assert.equal(replaces.fingerprint, ",,,,,,,true", "logs contain this text");
+    script.apply({ type: "retain", key: KEY, retention: { maxBytes: 99 } });
+    assert.equal(step(DRAFT, { publish: { replaces } }, "n"), outcome);
   }
 });
 

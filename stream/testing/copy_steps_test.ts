@@ -8,6 +8,7 @@ import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import { draftKeyOf, finalKeyOf, isDraft } from "../copies/drafts.ts";
 import { type CopiedCursor, type Manifest, packStep } from "../copies/manifest.ts";
+import { fingerprintOf } from "../copies/publish.ts";
 import { sliceOf } from "../hot/log.ts";
 import type { GroupState } from "../state.ts";
 import type { Choose, Maker } from "./feature_steps_test.ts";
@@ -81,6 +82,9 @@ const step: Maker = (state, one) => {
   const message = () => ({ ...id(), key: one(undefined, "a"), sender: "ada", body: "78," });
   const closed = one(true, ...Array.from({ length: 11 }, () => undefined));
   const recovery = index % 2 ? "r" : undefined;
+  const old = replacing(state, key), replaced = streams.get(finalKeyOf(key));
+  const fingerprint = replaced &&
+    [undefined, "other", fingerprintOf(state, replaced)][Math.min(index % 8, 2)];
   return stepOf(state, key, {
     times: one(undefined, [1, 0, 1, 700], [2, stampMs + 9, 1, 5], [0, 900], [9]),
     lineage: one(undefined, [{
@@ -104,7 +108,7 @@ const step: Maker = (state, one) => {
     ...state.commandVersion >= SINCE.extensions && isDraft(key) &&
       one({}, { extends: extending(state, key), splice: one(undefined, true) }),
     publish: one(undefined, {
-      replaces: replacing(state, key),
+      replaces: old && { ...old, fingerprint },
       ...one({}, {}, { ttl: 1 }, { expires_ms: stampMs + 900 }),
       ...one({}, {}, { max_age: 1 }, { max_bytes: 4, max_age: 0 }),
     }),
