@@ -3,6 +3,7 @@ import { type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
 import { skipping } from "./pieces.ts";
 import { isCopyOf, sharedLength } from "./plan.ts";
 import { progressOf } from "./progress.ts";
+import { checkPolicy } from "./retention.ts";
 import { Conflict, type SourceStream } from "./source.ts";
 import type { Target } from "./target.ts";
 import { ursulaStream } from "./ursula_reader.ts";
@@ -11,13 +12,15 @@ import { ursulaStream } from "./ursula_reader.ts";
  * Compares a copy with its source without changing either. Returns a remark for the operator, if
  * there is one.
  *
- * @throws {Conflict} if the messages differ
+ * @param checksPolicy whether the target must not delete messages that the source keeps
+ * @throws {Conflict} if the messages differ, or are deleted
  */
 export async function compareCopy(
   source: SourceStream,
   isExact: boolean,
   target: Target,
   name: string,
+  checksPolicy: boolean = false,
 ): Promise<string | undefined> {
   const { stream: present } = await target.describe(name), original = source.description;
   const progress = present && isCopyOf(present, original) ? progressOf(present) : undefined;
@@ -31,6 +34,13 @@ export async function compareCopy(
   const isSame = present.tail_position >= tail &&
     await hasSameMessages(source, ursulaStream(target.remote, name, present), tail, isExact);
   if (!isSame) throw new Conflict("its messages differ from those in the source");
+  if (checksPolicy) {
+    // Other servers show no sizes and times. Their messages are as old as the copy.
+    const oldest_ms = present.first_position > original.first_position
+      ? present.created_ms
+      : undefined;
+    checkPolicy({ tail_position: tail, oldest_ms, ...original }, present);
+  }
   const isBehind = original.tail_position === undefined
     ? (progress?.offset ?? "") < original.tail_offset
     : tail < original.tail_position;

@@ -70,6 +70,8 @@ export interface JobOptions {
   readonly report: Report;
   /** Whether this is a dry run. */
   readonly isDry: boolean;
+  /** Whether this is a dry run with `--follow`, whose `mode` doesn't follow. */
+  readonly wouldFollow?: boolean | undefined;
   /** How long to keep retrying while a server is unreachable. */
   readonly patienceMs: number;
   /** Whether the target's workers receive all copied messages as new (`--wake-workers`). */

@@ -68,6 +68,8 @@ const ADVICE: Readonly<Record<ConflictKind, string | undefined>> = {
   deleted: undefined,
   erased:
     "unless you need their messages, delete the streams in the target that the source has deleted, with ursulactl rm",
+  policy:
+    "keep the source, and copy to another bucket, or first change this bucket's retention (ursulactl retain) or fold",
 };
 
 /** Options that determine the text of a report. */

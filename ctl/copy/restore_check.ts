@@ -3,13 +3,13 @@ import { plural } from "../output.ts";
 import { shellWord } from "../shell.ts";
 import type { CopyJob } from "./job.ts";
 import { noteOf } from "./progress.ts";
-import { deletingLimit, type Limits } from "./retention.ts";
+import { deletingLimit, isTrimmedBy, type Limits } from "./retention.ts";
 
 /**
  * Validates a restore against the backup before anything is written.
  *
  * @param mayDelete whether the operator accepts that retention deletes restored messages
- * @throws {CliError} if the backup has nothing to restore, or retention would delete some of it
+ * @throws {CliError} if the backup has nothing to restore, or retention or a fold would delete some of it
  */
 export async function checkRestore(
   job: CopyJob,
@@ -21,16 +21,19 @@ export async function checkRestore(
   const bucket = await job.retrying(() => target.bucketOf(to.text));
   const affected = new Set<string>(), ofBucket = new Set<keyof Limits>();
   let isEmpty = (await job.retrying(() => source.buckets())).length === 0, isOwn = false;
+  let hasFold = false;
   await job.forEach(async ({ name }) => {
     isEmpty = false;
     const { description } = (await source.open(name)).stream ?? {};
     if (mayDelete || !description || description.has_wakes) return;
-    if (deletingLimit(description, bucket, retention) === undefined) return;
+    const isTrimmed = isTrimmedBy(description, bucket, retention);
+    if (!isTrimmed && deletingLimit(description, bucket, retention) === undefined) return;
     const { stream: present } = await target.describe(renaming.targetOf(name));
     if (present?.tail_position && (!overwrites || noteOf(present).run === run)) return;
     affected.add(`/${renaming.targetOf(name)}`);
     const limit = deletingLimit(description, bucket, "drop");
     if (limit !== undefined) ofBucket.add(limit);
+    hasFold ||= isTrimmed;
     isOwn ||= deletingLimit(description, {}, retention) !== undefined;
   });
   if (isEmpty) {
@@ -43,10 +46,13 @@ export async function checkRestore(
   const flags = Array.from(ofBucket, (limit) => `--${limit.replace("_", "-")} 0`).join(" ");
   const steps = [
     ...flags ? [`run "ursulactl retain ${shellWord(`/${to.bucket}`)} ${flags}"`] : [],
+    ...hasFold ? ["replace the bucket's fold with one without trim"] : [],
     ...isOwn ? ["add --retention drop"] : [],
   ];
   throw new CliError(
-    `nothing was changed, because retention would at once delete restored messages of ` +
+    `nothing was changed, because ${
+      hasFold ? "a fold" : "retention"
+    } would at once delete restored messages of ` +
       `${plural(affected.size, "stream")}, such as ${[...affected].sort()[0]}; to keep them, ` +
       `${steps.join(" and ")}; to restore the others, add --retention keep`,
   );

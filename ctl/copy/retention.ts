@@ -5,7 +5,8 @@
  */
 
 import { type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
-import type { SourceDescription } from "./source.ts";
+import { isJsonType } from "./pieces.ts";
+import { Conflict, type SourceDescription } from "./source.ts";
 
 /**
  * - `source`: use the source's limits
@@ -56,4 +57,40 @@ export function deletingLimit(
   // copy gets another limit than the source has.
   const isLower = max_bytes !== undefined && max_bytes !== source.max_bytes;
   return isLower && tail_position - first_position > max_bytes ? "max_bytes" : undefined;
+}
+
+/** Whether a copy inherits a fold with `trim` from `bucket` that deletes its messages at once. */
+export function isTrimmedBy(
+  source: SourceDescription,
+  bucket: CopiedSettings,
+  rule: RetentionRule,
+): boolean {
+  const { fold } = bucket, { content_type, first_position, tail_position = 0 } = source;
+  if (!fold?.trim || source.fold !== undefined) return false;
+  // Of the built-in folds, only `yjs` is for streams that aren't JSON.
+  if (fold.builtin && (fold.builtin === "yjs") === isJsonType(content_type)) return false;
+  // Before retention deletes a message, the fold stores its state, and so deletes all of them.
+  return tail_position - first_position >= fold.snapshot_every ||
+    deletingLimit(source, bucket, rule) !== undefined;
+}
+
+/**
+ * Refuses a copy from a running server that loses messages to a policy which its source lacks.
+ *
+ * @param target the settings of the target's bucket, or of the finished copy
+ * @throws {Conflict}
+ */
+export function checkPolicy(source: SourceDescription, target: CopiedSettings): void {
+  const added = (name: keyof Limits): number | undefined =>
+    source[name] === undefined ? target[name] : undefined;
+  const limits = { max_age: added("max_age"), max_bytes: added("max_bytes") };
+  const limit = deletingLimit(source, limits, "drop");
+  const policy = limit
+    ? { max_age: "maximum age", max_bytes: "maximum size" }[limit]
+    : isTrimmedBy(source, target, "source") && "fold with trim";
+  if (!policy || source.has_wakes) return;
+  throw new Conflict(
+    `the target bucket's ${policy} deletes messages that the source keeps`,
+    "policy",
+  );
 }

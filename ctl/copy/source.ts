@@ -137,8 +137,9 @@ export class Conflict extends CliError {
  * - `diverged`: its stream may have the only copy of some messages
  * - `written`: another client is writing to its stream
  * - `deleted`, `erased`: the target, or the source of a failback, has deleted its copy
+ * - `policy`: the target's bucket deletes messages that the source keeps, also with `--overwrite`
  */
-export type ConflictKind = "other" | "diverged" | "written" | "deleted" | "erased";
+export type ConflictKind = "other" | "diverged" | "written" | "deleted" | "erased" | "policy";
 
 /** An error that would affect every stream, and therefore aborts the whole job. */
 export class FatalCopyError extends CliError {}

@@ -24,6 +24,7 @@ import {
 } from "./progress.ts";
 import { restorePending } from "./pending_snapshots.ts";
 import { type Finding, joinRemarks, type Outcome } from "./report.ts";
+import { checkPolicy } from "./retention.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
 import { lossIn, lossOfOriginal } from "./rollback.ts";
 import {
@@ -173,7 +174,7 @@ export class Visit {
       // Wake streams only notify a cluster's own workers of new work. So it is normal that they
       // differ between the two sides, and no data is lost.
       if (description.has_wakes && present?.has_wakes) return { is: "absent" };
-      if (!this.#overwrites) throw error;
+      if (!this.#overwrites || error.kind === "policy") throw error;
       const now = await this.#job.options.target.describe(this.#to);
       this.#checkUnwritten(now);
       return await this.#carryOut({ is: "replace" }, opened, now);
@@ -295,8 +296,11 @@ export class Visit {
     if (builds(plan)) checkReplaceable(there);
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
     const planRemark = this.#remarkOnPlan(plan, opened, present, lost);
-    if (this.#job.options.isDry) return await this.#dryRun(plan, opened, present, planRemark);
-    if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
+    const { rules: { isLive, mirrors }, options: { target, isDry, wouldFollow } } = this.#job;
+    if (plan.is === "create" && !isDry) await this.#job.prepareBucket(this.#listed.name);
+    const checksPolicy = isLive && !mirrors && !wouldFollow && plan.is !== "leave";
+    if (checksPolicy) checkPolicy(opened.description, await target.bucketOf(this.#to));
+    if (isDry) return await this.#dryRun(plan, opened, present, planRemark);
     const options = await this.#optionsFor(plan, opened, present);
     const inputs = await this.#prepareInputs(plan, options.source, present);
     const remark = joinRemarks(planRemark, inputs.remark);
@@ -314,8 +318,9 @@ export class Visit {
     const is = effectOf(plan, description);
     const held = hasHeldMessages ? description.messages_for_later : 0;
     const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark, missing };
-    if (this.#job.rules.mirrors) return outcome;
-    const compared = await this.#compare(options.source, opened.isExact, outcome);
+    if (mirrors) return outcome;
+    // Check again, because messages age during a copy, and a token may not see the bucket.
+    const compared = await this.#compare(options.source, outcome, checksPolicy);
     // Without the jobs that hold them up, pending snapshots would delete the restored messages.
     const omitted = hasHeldJobs
       ? await restorePending(opened, options.target, this.#to)
@@ -388,12 +393,12 @@ export class Visit {
   }
 
   /** Compares the finished copy with its source, and adds the remark on that to the outcome. */
-  async #compare(source: Opened, isExact: boolean, outcome: Outcome): Promise<Outcome> {
+  async #compare(source: Opened, outcome: Outcome, checksPolicy: boolean): Promise<Outcome> {
     const { target, report } = this.#job.options;
     // Record the outcome before comparing. If the comparison fails and the visit is retried, the
     // retry has nothing to copy, and would only report "unchanged".
     report.set(this.#to, outcome);
-    const compared = await compareCopy(source, isExact, target, this.#to);
+    const compared = await compareCopy(source, source.isExact, target, this.#to, checksPolicy);
     return { ...outcome, remark: joinRemarks(outcome.remark, compared) };
   }
 

@@ -87,6 +87,7 @@ export async function copy(
   const parts = {
     ...{ source, target, renaming, report, isDry, wakes, run: newRun() },
     mode: { is: "migration", follows } as const,
+    wouldFollow: isDry && options.follow,
   };
   using command = new LongCommand(context, {
     nextStep: () => repeatAdvice(CONTINUE, report),

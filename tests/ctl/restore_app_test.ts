@@ -182,6 +182,25 @@ Deno.test("restore stops before it writes what retention would delete, and its a
   assert.deepEqual([(await restore("/logs")).code, await textAt(node, "/logs/a")], [0, "[1]"]);
 });
 
+Deno.test("restore stops before it writes what a newer fold of the bucket would trim", async () => {
+  await using site = await given();
+  const { node, backUp, restore } = site, body = JSON.stringify([{ a: "x".repeat(5_000) }]);
+  const bind = (trim: boolean) =>
+    must(node, "PUT", `/logs/streams/fold?trim=${trim}&snapshot_every=4096`, {
+      ...JSON_TYPE,
+      "stream-replace": "true",
+    }, '{"builtin":"json-merge-patch"}');
+  await must(node, "PUT", "/v1/stream/logs/a", JSON_TYPE, body);
+  await backUp();
+  await must(node, "DELETE", "/logs/a");
+  await bind(true);
+  const { code, stderr } = await restore("/logs");
+  assert.deepEqual([code, await textAt(node, "/logs/a")], [1, 404]);
+  assert.match(stderr, /a fold would at once delete .* with one without trim/);
+  await bind(false);
+  assert.deepEqual([(await restore("/logs")).code, await textAt(node, "/logs/a")], [0, body]);
+});
+
 Deno.test("an exemption from retention survives a backup, a restore and a copy", async () => {
   await using site = await given();
   const { node, json, backUp, restore } = site;
