@@ -26,8 +26,10 @@ const UNKNOWN_PAGE = "without --auth-file, this server must know which page embe
 const FOREIGN_HOST = "without --auth-file, this server refuses a Host that a website could own: " +
   "use localhost or an IP address, or put this name in --public-url";
 
-/** The top-level domains that nobody can register. */
-const LOCAL_DOMAIN = /\.(?:localhost|local|internal)$/;
+/** The domains that nobody can register. */
+const LOCAL_DOMAIN = /\.(?:localhost|localdomain|local|internal|test|home\.arpa)$/;
+/** A name such as that of a service in Compose. An IPv6 address has no dot either. */
+const SINGLE_LABEL = /^[\w-]+$/;
 const HOST_AND_PORT = /^(.*?)(?::(\d*))?$/s;
 
 /** Tells which requests come from websites. */
@@ -96,7 +98,7 @@ export class ForeignPages {
     }
     if (origin === this.#local || this.#origins.includes(origin)) return undefined;
     if (this.#isOwnPage(request, origin)) return undefined;
-    if (isLocal(hostOf(origin))) return void (this.#local = origin);
+    if (isLocal(hostOf(origin)) || hasLocalName(origin)) return void (this.#local = origin);
     return origin === "null" || origin.startsWith("file:") ? NO_ORIGIN : FOREIGN_ORIGIN;
   }
 
@@ -137,6 +139,14 @@ function isLocal(host: string): boolean {
     // A sandbox can forbid listing the network interfaces, as `deploy/ursula.service` does.
     return false;
   }
+}
+
+/** Whether a web page has a name that only its own network resolves. */
+function hasLocalName(origin: string): boolean {
+  const host = hostOf(origin);
+  // The origin of a browser extension has a single label, too.
+  return /^https?:/.test(origin) &&
+    (SINGLE_LABEL.test(host) || LOCAL_DOMAIN.test(withoutDot(host)));
 }
 
 function isOwnName(host: string): boolean {

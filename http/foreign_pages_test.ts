@@ -51,6 +51,23 @@ Deno.test("ForeignPages refuses other origins, under whatever name they reach th
   }
 });
 
+Deno.test("ForeignPages serves web pages on names that nobody can register", () => {
+  const labels = ["web", "my_app-1", "3f2a9c"];
+  const names = ["host.docker.internal", "mac.local", "mac.local.", "shop.test", "nas.home.arpa"];
+  const pages = [...labels, ...names].flatMap((host) => [`http://${host}:5173`, `https://${host}`]);
+  const lookalikes = ["shop.test.example", "latest.example", "evil.attest", "myhome.arpa", "com."];
+  const others = ["chrome-extension://abcdef", "moz-extension://a.test", "ftp://web", "web"];
+  for (const ask of [onLoopback, everywhere]) {
+    for (const origin of pages) {
+      assert.equal(ask(HERE, { origin, ...CROSS_SITE }), "served", origin);
+      assert.equal(ask("ursula.test:4437", { origin }), "served", origin);
+    }
+    for (const origin of [...lookalikes.map((host) => `http://${host}`), ...others]) {
+      assert.equal(ask(HERE, { origin, ...CROSS_SITE }), "origin_forbidden", origin);
+    }
+  }
+});
+
 Deno.test("ForeignPages serves the server's own origin, unless it could be rebound to loopback", () => {
   const own = (ask: typeof onLoopback, host: string) => ask(host, { origin: `http://${host}` });
   for (const host of ["streams.example:4437", "streams.example:8080", "203.0.113.7:4437"]) {

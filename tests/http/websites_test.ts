@@ -87,7 +87,7 @@ Deno.test("in a browser, only local pages and the console work", browserOptions,
   for (const { url } of [server, exposed]) {
     await send(url + NOTES, "PUT", { headers: SCRIPT, body: "window.secret = 1" });
     // The local pages come first, so that the browser's cache could serve the website.
-    for (const host of ["localhost", "192.168.1.5", "news.example"]) {
+    for (const host of ["localhost", "192.168.1.5", "web", "shop.test", "news.example"]) {
       await page.goto(`http://${host}:${site.addr.port}/`);
       assert.deepEqual(await waysOf(page, url + NOTES), host === "news.example" ? [] : all, host);
     }
