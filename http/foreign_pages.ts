@@ -18,6 +18,8 @@ type Settings = Pick<HttpSettings, "corsOrigins" | "publicUrl" | "nodeUrls" | "a
 
 const FOREIGN_ORIGIN = "without --auth-file, this server refuses pages of other sites: " +
   "add the page's origin to --cors-origin";
+const FOREIGN_TO_APP = "without authFile, this node refuses pages of other sites: " +
+  "add the page's origin to the option corsOrigin (--cors-origin)";
 /** `--cors-origin` can't list the origin `null`, because any site can have it in a frame. */
 const NO_ORIGIN = "a local file or a sandboxed frame has no origin, and can't do this here: " +
   "serve the page from http://localhost";
@@ -63,6 +65,19 @@ export class ForeignPages {
   }
 
   /**
+   * The same for a request to `node.fetch`. Only the app knows its names and its port, so `Host`
+   * can be anything, and only `Origin` is checked.
+   */
+  refusalInApp(request: Request): Reply | undefined {
+    const origin = request.headers.get("origin");
+    if (origin === null || this.#isWelcome(origin) || isPageOfApp(request, origin)) {
+      return undefined;
+    }
+    const message = isOpaque(origin) ? NO_ORIGIN : FOREIGN_TO_APP;
+    return respondError("origin_forbidden", {}, { message });
+  }
+
+  /**
    * A site can have its name resolve to this machine (DNS rebinding). Its pages then count as the
    * server's own, and only `Host` shows that. With another port, the name is that of a proxy.
    */
@@ -96,10 +111,16 @@ export class ForeignPages {
       origin = URL.parse(headers.get("referer") ?? "")?.origin ?? null;
       if (origin === null) return UNKNOWN_PAGE;
     }
-    if (origin === this.#local || this.#origins.includes(origin)) return undefined;
-    if (this.#isOwnPage(request, origin)) return undefined;
-    if (isLocal(hostOf(origin)) || hasLocalName(origin)) return void (this.#local = origin);
-    return origin === "null" || origin.startsWith("file:") ? NO_ORIGIN : FOREIGN_ORIGIN;
+    if (this.#isWelcome(origin) || this.#isOwnPage(request, origin)) return undefined;
+    return isOpaque(origin) ? NO_ORIGIN : FOREIGN_ORIGIN;
+  }
+
+  /** Whether an origin is local, or the options name it. */
+  #isWelcome(origin: string): boolean {
+    if (origin === this.#local || this.#origins.includes(origin)) return true;
+    if (!isLocal(hostOf(origin)) && !hasLocalName(origin)) return false;
+    this.#local = origin;
+    return true;
   }
 
   /**
@@ -108,23 +129,49 @@ export class ForeignPages {
    * never do. Then the page's host must be the requested one.
    */
   #isOwnPage(request: Request, origin: string): boolean {
-    const { headers } = request;
-    const site = headers.get("sec-fetch-site");
+    const site = request.headers.get("sec-fetch-site");
     if (site !== null && site !== "cross-site") return true;
     const page = URL.parse(origin), asked = URL.parse(request.url);
     if (page === null || asked === null) return false;
-    // A proxy may leave the port out.
-    const isSame = asked.port === "" ? page.hostname === asked.hostname : page.host === asked.host;
+    const isSame = isOnHost(page, asked);
     if (!isOnLoopback(this.#settings.address)) return isSame;
     if (isSame && !this.#canBeRebound(asked.hostname)) return true;
     if (site !== null) return false;
     // Another name could be rebound, unless a proxy has it. A URL without a port shows that there is
-    // one, and so does `Connection: close`, which nginx adds and pages can't.
-    const isFromNginx = headers.get("connection")?.toLowerCase() === "close";
-    if (isSame) return asked.port === "" || isFromNginx;
-    // By default, nginx replaces the host with its own name for this server.
-    return isFromNginx && (isLoopback(asked.hostname) || !asked.hostname.includes("."));
+    // one.
+    return isSame ? asked.port === "" || isFromNginx(request) : isRenamedByNginx(request, asked);
   }
+}
+
+/** Whether a server on any address would take a page for its own. */
+function isPageOfApp(request: Request, origin: string): boolean {
+  const site = request.headers.get("sec-fetch-site");
+  if (site !== null && site !== "cross-site") return true;
+  const page = URL.parse(origin), asked = URL.parse(`http://${authorityOf(request)}`);
+  if (page === null || asked === null) return false;
+  // An app can give a request another URL, so the browser's host may be in either place.
+  if (isOnHost(page, asked) || isOnHost(page, new URL(request.url))) return true;
+  return site === null && isRenamedByNginx(request, asked);
+}
+
+/** Whether a page is on the requested host. A proxy may leave the port out. */
+function isOnHost(page: URL, asked: URL): boolean {
+  return asked.port === "" ? page.hostname === asked.hostname : page.host === asked.host;
+}
+
+/** By default, nginx adds `Connection: close`, which pages can't. */
+function isFromNginx({ headers }: Request): boolean {
+  return headers.get("connection")?.toLowerCase() === "close";
+}
+
+/** By default, nginx also replaces the host with its own name for this server. */
+function isRenamedByNginx(request: Request, { hostname }: URL): boolean {
+  return isFromNginx(request) && (isLoopback(hostname) || !hostname.includes("."));
+}
+
+/** Whether an origin is that of a local file or a sandboxed frame. */
+function isOpaque(origin: string): boolean {
+  return origin === "null" || origin.startsWith("file:");
 }
 
 /** Whether a host is this machine, or an address in a private network. @param host as in a URL */

@@ -8,7 +8,7 @@ const CROSS_SITE = { "sec-fetch-site": "cross-site" };
 const NGINX = { connection: "close" };
 
 /** Returns a function that gives the error code for a request, or `served`. */
-function serverAt(listen: string, port = 4437) {
+function serverAt(listen: string, port = 4437, isMounted = false) {
   const pages = new ForeignPages({
     address: shareAddress({ hostname: listen, port }),
     corsOrigins: ["https://named.example"],
@@ -17,7 +17,8 @@ function serverAt(listen: string, port = 4437) {
   });
   return (host: string, headers: Record<string, string> = {}) => {
     const request = { url: `http://${host}/shop/a`, headers: new Headers(headers) };
-    return pages.refusalOf(request, "GET")?.errorCode ?? "served";
+    const refusal = isMounted ? pages.refusalInApp(request) : pages.refusalOf(request, "GET");
+    return refusal?.errorCode ?? "served";
   };
 }
 
@@ -122,4 +123,35 @@ Deno.test("ForeignPages judges an element that embeds a stream by its Referer", 
   assert.equal(onLoopback(HERE, embedded), "origin_forbidden");
   const link = { ...CROSS_SITE, "sec-fetch-mode": "navigate", referer };
   assert.equal(onLoopback(HERE, link), "served");
+});
+
+const mounted = [serverAt("127.0.0.1", 4437, true), serverAt("::", 4437, true)];
+
+Deno.test("ForeignPages in an app serves exactly the origins that some server does", () => {
+  const names = ["app.example", "app.example:4437", "app.example:8080", "localhost:3000", "web"];
+  const origins = [...names, "evil.example", "[2606:4700::1]"].map((host) => `http://${host}`);
+  const sites = ["same-origin", "same-site"].map((site) => ({ "sec-fetch-site": site }));
+  for (const origin of [...origins, "https://named.example", "https://public.example", "null"]) {
+    for (const host of [...names, HERE, "[::1]:8000", "10.0.0.5:8000"]) {
+      for (const more of [{}, CROSS_SITE, NGINX, { ...CROSS_SITE, ...NGINX }, ...sites]) {
+        const headers = { origin, ...more };
+        const isServed = [onLoopback, everywhere].some((ask) => ask(host, headers) === "served");
+        for (const ask of mounted) {
+          const expected = isServed ? "served" : "origin_forbidden";
+          assert.equal(ask(host, headers), expected, JSON.stringify([host, headers]));
+        }
+      }
+    }
+  }
+});
+
+Deno.test("ForeignPages in an app serves any Host, and its pages under a rewritten URL", () => {
+  const origin = "http://app.example:8000";
+  for (const ask of mounted) {
+    assert.equal(ask("app.example:4437"), "served");
+    assert.equal(ask(HERE, { ...CROSS_SITE, "sec-fetch-mode": "no-cors" }), "served");
+    assert.equal(ask("ursula", { origin, host: "app.example:8000" }), "served");
+    assert.equal(ask("app.example:8000", { origin, host: "10.0.0.5:3000" }), "served");
+    assert.equal(ask("ursula", { origin, host: "other.example", ...NGINX }), "origin_forbidden");
+  }
 });

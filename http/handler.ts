@@ -77,9 +77,9 @@ export function createHandler(
       const exchange = begin(request, method, resolve, arrival);
       try {
         if (method === "OPTIONS") return preflight(cors, exchange);
-        // A program that embeds the node decides itself which requests to accept.
-        const isDirect = arrival !== undefined && !arrival.isEmbedded;
-        const refusal = isDirect ? pages?.refusalOf(request, method) : undefined;
+        const refusal = arrival?.isEmbedded
+          ? pages?.refusalInApp(request)
+          : arrival && pages?.refusalOf(request, method);
         if (refusal !== undefined) return exchange.reply(refusal);
         const { url } = request;
         dispatch(context, routes, exchange, url, url.indexOf("/", SCHEME_LENGTH + 1));

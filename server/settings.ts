@@ -4,6 +4,7 @@ import { shareAddress } from "../http/listen_address.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import { sharedBodyCount } from "../http/transport/body_budget.ts";
+import { parseHost, withoutDot } from "../io/egress/mod.ts";
 import type { GarbageLimits } from "../io/heap.ts";
 import { erasedWithinMs } from "../node/cold/cold.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
@@ -54,7 +55,7 @@ export function settingsOf(
     webhooks: {
       allow: config.webhookAllow,
       isDevelopment: isLoopback(config.listen.hostname) && !asksForTokens(config) &&
-        config.trustedProxies.length === 0,
+        config.trustedProxies.length === 0 && !hasRemoteUsers(config),
       requestsMax: WEBHOOKS_MAX,
     },
     limits: {
@@ -70,6 +71,13 @@ export function settingsOf(
     liveReadersMax: Math.ceil(memory.liveReaders / shards),
     liveStreamsMax: Math.ceil(config.maxLiveReaders / shards),
   };
+}
+
+/** Whether `publicUrl` shows that other machines reach the node, through an app or a proxy. */
+function hasRemoteUsers({ publicUrl }: Config): boolean {
+  if (publicUrl === undefined) return false;
+  const host = withoutDot(new URL(publicUrl).hostname);
+  return !isLoopback(parseHost(host)?.text ?? host) && !host.endsWith(".localhost");
 }
 
 /** What the first shard passes to the other ones. */

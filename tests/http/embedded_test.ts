@@ -14,6 +14,7 @@ import { eventually } from "./expect.ts";
 const NOTES = "http://ursula/demo/notes";
 const TEXT = { "content-type": "text/plain" };
 const LOOPBACK = { hostname: "127.0.0.1", port: 0, onListen() {} };
+const WEBSITE = { origin: "https://news.example", "sec-fetch-site": "cross-site" };
 const FORWARDED = { "x-forwarded-for": "192.0.2.9" };
 
 function test(name: string, config: ConfigInput, run: (node: UrsulaNode) => Promise<void>): void {
@@ -78,11 +79,49 @@ test("understands the URLs of Deno's Unix sockets", {}, async (node) => {
   assert.equal(await (await node.fetch(NOTES)).text(), "x");
 });
 
-test("leaves it to the app which pages may write", {}, async (node) => {
-  const headers = { origin: "https://app.example", "sec-fetch-site": "cross-site" };
-  const request = new Request(NOTES, { method: "PUT", headers });
-  assert.equal(await statusOf(node.fetch(request, from("192.0.2.1"))), 201);
+test("refuses other websites, but no address", {}, async (node) => {
+  const put = (headers = {}) => new Request(NOTES, { method: "PUT", headers });
+  const refusals = [
+    node.fetch(put(WEBSITE), from("127.0.0.1")),
+    node.fetch(NOTES, { headers: WEBSITE }),
+    // A browser sends this without a preflight.
+    node.fetch("http://ursula/__ursula/writes", { method: "POST", headers: WEBSITE, body: "[]" }),
+  ];
+  for (const refused of await Promise.all(refusals)) {
+    assert.equal(refused.status, 403);
+    assert.match(await refused.text(), /origin_forbidden.*corsOrigin/);
+  }
+  assert.equal(await statusOf(node.fetch(put(), from("192.0.2.1"))), 201);
 });
+
+for (const corsOrigin of ["*", [WEBSITE.origin]] as const) {
+  test(`serves a website with corsOrigin ${corsOrigin}`, { corsOrigin }, async (node) => {
+    assert.equal(await statusOf(node.fetch(NOTES, { method: "PUT", headers: WEBSITE })), 201);
+  });
+}
+
+const PUBLIC_URLS: readonly (readonly [ConfigInput, number])[] = [
+  [{}, 201],
+  ...["127.0.0.1:8000", "[::1]:8000", "localhost", "app.localhost."]
+    .map((host) => [{ publicUrl: `http://${host}/streams` }, 201] as const),
+  ...["app.example", "10.0.0.5", "localhost.example"]
+    .map((host) => [{ publicUrl: `http://${host}/streams` }, 400] as const),
+  [{ publicUrl: "https://app.example", webhookAllow: ["127.0.0.1"] }, 201],
+];
+
+for (const [config, status] of PUBLIC_URLS) {
+  test(`gives a local webhook ${status} with ${JSON.stringify(config)}`, config, async (node) => {
+    await using worker = Deno.serve(LOOPBACK, () => new Response());
+    const webhook = { url: `http://127.0.0.1:${worker.addr.port}/` };
+    const response = await node.fetch("http://ursula/__ds/subscriptions/worker", {
+      method: "PUT",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ type: "webhook", pattern: "demo/*", webhook }),
+    });
+    assert.equal(response.status, status);
+    assert.equal((await response.text()).includes("--webhook-allow"), status === 400);
+  });
+}
 
 test("serves our client and the official one, also live", {}, async ({ fetch }) => {
   const ours = new Ursula("http://ursula", { fetch }).stream("demo/notes");

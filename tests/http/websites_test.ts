@@ -32,7 +32,7 @@ Deno.test("a website needs --cors-origin, and its refusal says so", async () => 
   }
 });
 
-Deno.test("all shards know the port that listen() has chosen, and node.fetch refuses nothing", async () => {
+Deno.test("all shards know the port that listen() has chosen, and node.fetch refuses no Host", async () => {
   const small = { raftMemory: true, cores: 2, raftGroupCount: 2, logLevel: "error" } as const;
   const node = await createNode(small);
   try {
@@ -45,7 +45,8 @@ Deno.test("all shards know the port that listen() has chosen, and node.fetch ref
     }
     const proxied = await exchange(address, request("GET", "/", { host: "news.example:4437" }));
     assert.equal(proxied?.status, 200);
-    assertStatus(await send(`http://${host}/`, "GET", { headers: WEBSITE }, node.fetch), 200);
+    const headers = { origin: `http://${host}` };
+    assertStatus(await send(`http://${host}/`, "GET", { headers }, node.fetch), 200);
   } finally {
     await node.close();
   }
