@@ -4,7 +4,8 @@
 #   docker run --rm -p 127.0.0.1:4437:4437 -v ursula:/data ursula:0.12.0
 #
 # Pass options (docs/configuration.md) after the image's name, or as environment variables.
-# The node listens on all addresses of the container, so only publish the port where clients may use it.
+# Without --auth-file, the node only serves private networks. But a port forwarder, as in rootless
+# Docker, makes every caller look private, so only publish the port where clients may use it.
 FROM node:26-slim
 
 # [::] stands for IPv4 and IPv6, and also works on machines without IPv6.

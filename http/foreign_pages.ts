@@ -5,8 +5,8 @@
  * @module
  */
 
-import { hostname, networkInterfaces } from "node:os";
-import { isNearby, parseHost, withoutDot } from "../io/egress/mod.ts";
+import { hostname } from "node:os";
+import { isNearby, ownAddresses, parseHost, withoutDot } from "../io/egress/mod.ts";
 import { isLoopback } from "../protocol/mod.ts";
 import { isOnLoopback, portOf } from "./listen_address.ts";
 import { type Reply, respondError } from "./reply.ts";
@@ -179,13 +179,7 @@ function isLocal(host: string): boolean {
   if (host === "localhost" || host.endsWith(".localhost")) return true;
   const address = parseHost(host);
   if (address === undefined) return isOwnName(host);
-  if (isNearby(address)) return true;
-  try {
-    return Object.values(networkInterfaces()).flat().some((own) => own?.address === address.text);
-  } catch {
-    // A sandbox can forbid listing the network interfaces, as `deploy/ursula.service` does.
-    return false;
-  }
+  return isNearby(address) || ownAddresses().includes(address.text);
 }
 
 /** Whether a web page has a name that only its own network resolves. */

@@ -8,6 +8,7 @@ import { ForeignPages } from "./foreign_pages.ts";
 import { guard, operationOf } from "./guards.ts";
 import { refuseItem } from "./multi_write/mod.ts";
 import type { HttpContext } from "./plane_context.ts";
+import { PublicCallers } from "./public_callers.ts";
 import { type Reply, respond, respondError } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { LoggedExchange, type RequestLog } from "./request_log.ts";
@@ -38,6 +39,7 @@ export function createHandler(
   const { clock, traffic, outgoing, stalled, settings, limiter } = context;
   const cors = new Cors(settings.corsOrigins);
   const pages = settings.refusesForeignPages ? new ForeignPages(settings) : undefined;
+  const callers = settings.publicCallers && new PublicCallers(settings.publicCallers, clock);
   const retryMs = () => context.liveReaders.retryMs(context.random.next());
   const services: ExchangeServices = {
     clock,
@@ -76,13 +78,15 @@ export function createHandler(
     return new Promise((resolve) => {
       const exchange = begin(request, method, resolve, arrival);
       try {
+        const { url } = request, pathStart = url.indexOf("/", SCHEME_LENGTH + 1);
+        const ofAddress = callers?.refusalOf(url.slice(pathStart), arrival);
+        if (ofAddress !== undefined) return exchange.reply(ofAddress);
         if (method === "OPTIONS") return preflight(cors, exchange);
         const refusal = arrival?.isEmbedded
           ? pages?.refusalInApp(request)
           : arrival && pages?.refusalOf(request, method);
         if (refusal !== undefined) return exchange.reply(refusal);
-        const { url } = request;
-        dispatch(context, routes, exchange, url, url.indexOf("/", SCHEME_LENGTH + 1));
+        dispatch(context, routes, exchange, url, pathStart);
       } catch (reason) {
         exchange.fail(reason);
       }

@@ -13,6 +13,8 @@ export interface HttpSettings {
   readonly corsOrigins: "*" | "off" | readonly string[];
   /** Whether to refuse the requests of websites, because the server needs no tokens. */
   readonly refusesForeignPages?: boolean;
+  /** The only networks that may connect besides private ones and this machine; all if undefined. */
+  readonly publicCallers?: readonly string[] | undefined;
   readonly address: SharedAddress;
   /** The URLs that the options give the cluster's nodes. */
   readonly nodeUrls?: readonly string[];

@@ -356,6 +356,11 @@ const TABLE = {
     400,
     "only a voter of the group can become its leader, and this node is not one",
   ),
+  address_forbidden: refused(
+    403,
+    "this server has no tokens, so it only serves private networks: set --auth-file, list your " +
+      "proxy in --trusted-proxy, or let anyone in with --allow-public-callers",
+  ),
   origin_forbidden: refused(
     403,
     "web pages of other sites can't do this here: the admin address only accepts its own " +

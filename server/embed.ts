@@ -48,13 +48,7 @@ import { DataDirectory } from "../storage/data_directory.ts";
 import { closeMachine, type Machine, openColdOf, systemMachine } from "./machine.ts";
 import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
-import {
-  handleUnformed,
-  JoiningPorts,
-  type ServedNode,
-  type Unformed,
-  unopenedNode,
-} from "./unformed.ts";
+import { createUnformedHandler, JoiningPorts, type ServedNode, unopenedNode } from "./unformed.ts";
 import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 
 export { systemMachine };
@@ -322,6 +316,7 @@ class EmbeddedNode implements UrsulaNode {
   readonly #address: SharedAddress;
   readonly #directory: DataDirectory | undefined;
   readonly #embedded: EmbeddedServer;
+  readonly #handleUnformed: Handler;
   readonly #logs: Pick<AdminOptions, "audit" | "requestLog">;
   #resolveClosed!: (reason: Error | undefined) => void;
   #plane: ClientPlane | undefined;
@@ -344,6 +339,12 @@ class EmbeddedNode implements UrsulaNode {
     this.#handles = parts.handles;
     this.#address = parts.settings.address;
     this.#directory = parts.io.dataDirectory;
+    this.#handleUnformed = createUnformedHandler({
+      config: parts.config,
+      clock,
+      gate: parts.gate,
+      problem: () => node.formationProblem,
+    });
     this.#embedded = new EmbeddedServer(this.#handle, clock, parts.config.publicUrl);
     this.fetch = this.#embedded.fetch;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
@@ -353,7 +354,7 @@ class EmbeddedNode implements UrsulaNode {
   /** Handles a request. Requests can arrive before `#plane` exists. */
   readonly #handle: Handler = (request, arrival) =>
     this.#plane === undefined
-      ? handleUnformed(this.#unformed, request)
+      ? this.#handleUnformed(request, arrival)
       : this.#plane.handle(request, arrival);
 
   async listen(
@@ -476,10 +477,6 @@ class EmbeddedNode implements UrsulaNode {
         `cannot listen on ${formatHostPort(options.hostname, options.port)} (${flag}): ${detail}`,
       );
     }
-  }
-
-  get #unformed(): Unformed {
-    return { config: this.#config, gate: this.#gate, problem: this.#node.formationProblem };
   }
 
   #addressOf({ hostname, port }: Listener): ListenAddress {

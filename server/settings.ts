@@ -32,6 +32,7 @@ export function settingsOf(
     sseMaxAgeMs: config.sseMaxAgeMs,
     corsOrigins: config.corsOrigin ?? "*",
     refusesForeignPages: !asksForTokens(config) && config.corsOrigin !== "*",
+    publicCallers: publicCallersOf(config),
     address: shareAddress(config.listen),
     nodeUrls: config.cluster.peers.map(({ url }) => url),
     console: config.console,
@@ -71,6 +72,13 @@ export function settingsOf(
     liveReadersMax: Math.ceil(memory.liveReaders / shards),
     liveStreamsMax: Math.ceil(config.maxLiveReaders / shards),
   };
+}
+
+/** Returns {@linkcode HttpSettings.publicCallers}. */
+export function publicCallersOf(config: Config): readonly string[] | undefined {
+  if (asksForTokens(config) || config.allowPublicCallers) return undefined;
+  // The node knows this address of its machine even if a sandbox hides the others.
+  return [...config.trustedProxies, config.listen.hostname];
 }
 
 /** Whether `publicUrl` shows that other machines reach the node, through an app or a proxy. */

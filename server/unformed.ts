@@ -7,24 +7,28 @@
 import { createAdminHandler } from "../http/admin/mod.ts";
 import { type Gate, refusalOf } from "../http/auth/mod.ts";
 import { handleConsole } from "../http/console/mod.ts";
+import type { Handler } from "../http/handler.ts";
 import { respondPublicHealth, unformedHealth } from "../http/metrics/health.ts";
 import { health, respondUnformed } from "../http/metrics/readiness.ts";
+import { PublicCallers } from "../http/public_callers.ts";
 import type { Reply } from "../http/reply.ts";
-import type { HttpHeaders, HttpRequest } from "../http/request.ts";
+import type { HttpHeaders } from "../http/request.ts";
 import { needsOf, routeOf } from "../http/routes.ts";
 import type { Listener } from "../http/transport/mod.ts";
-import type { LogLine } from "../io/mod.ts";
+import type { Clock, LogLine } from "../io/mod.ts";
 import { adminProblem, asksForTokens, type Config, type Node } from "../node/mod.ts";
 import { ADMIN_PATHS, type FormationProblem, UNKNOWN_ID } from "../protocol/mod.ts";
 import type { Machine } from "./machine.ts";
 import type { Security } from "./security.ts";
+import { publicCallersOf } from "./settings.ts";
 
 /** A node without a cluster. */
 export interface Unformed {
-  readonly config: Pick<Config, "nodeId" | "console">;
+  readonly config: Config;
+  readonly clock: Clock;
   readonly gate: Gate | undefined;
-  /** Why the node has no cluster, if known. */
-  readonly problem: FormationProblem | undefined;
+  /** Returns why the node has no cluster, if known. */
+  readonly problem: () => FormationProblem | undefined;
 }
 
 /** What a server uses of its node. */
@@ -57,12 +61,17 @@ export function unopenedNode(formationProblem: FormationProblem): ServedNode {
   };
 }
 
-/** Responds to a client's request while the node has no cluster yet. */
-export async function handleUnformed(node: Unformed, request: HttpRequest): Promise<Reply> {
-  const { pathname } = new URL(request.url);
-  const file = node.config.console ? await handleConsole(pathname, request) : undefined;
-  const reply = file ?? await replyOf(node, pathname, request.headers);
-  return request.method === "HEAD" ? { ...reply, body: null } : reply;
+/** Creates the handler for clients of a node that has no cluster yet. */
+export function createUnformedHandler(node: Unformed): Handler {
+  const admitted = publicCallersOf(node.config);
+  const callers = admitted && new PublicCallers(admitted, node.clock);
+  return async (request, arrival) => {
+    const { pathname } = new URL(request.url);
+    const reply = callers?.refusalOf(pathname, arrival) ??
+      (node.config.console ? await handleConsole(pathname, request) : undefined) ??
+      await replyOf(node, pathname, request.headers);
+    return request.method === "HEAD" ? { ...reply, body: null } : reply;
+  };
 }
 
 async function replyOf(
@@ -71,17 +80,17 @@ async function replyOf(
   headers: HttpHeaders,
 ): Promise<Reply> {
   if (pathname === "/healthz") return health();
-  if (pathname !== ADMIN_PATHS.health) return respondUnformed(problem);
+  if (pathname !== ADMIN_PATHS.health) return respondUnformed(problem());
   const route = routeOf(pathname);
   const needs = typeof route === "string" ? [] : needsOf(route, "GET", headers);
   const refusal = gate && refusalOf(await gate.identify(headers), needs);
-  return refusal ?? respondPublicHealth(unformedHealth(config.nodeId, problem));
+  return refusal ?? respondPublicHealth(unformedHealth(config.nodeId, problem()));
 }
 
 /** Options of {@linkcode JoiningPorts}. */
 export interface JoiningPortsOptions {
   readonly config: Config;
-  readonly machine: Pick<Machine, "listen">;
+  readonly machine: Pick<Machine, "listen" | "clock">;
   readonly security: Security;
   readonly gate: Gate | undefined;
   readonly log: LogLine;
@@ -114,9 +123,12 @@ export class JoiningPorts {
 
   async #listen(): Promise<Listener[]> {
     const { config, machine, security, gate, log } = this.#options;
-    const unnamed = { nodeId: UNKNOWN_ID, console: config.console };
-    const clients = (request: HttpRequest) =>
-      handleUnformed({ config: unnamed, gate, problem: this.#problem }, request);
+    const clients = createUnformedHandler({
+      config: { ...config, nodeId: UNKNOWN_ID },
+      clock: machine.clock,
+      gate,
+      problem: () => this.#problem,
+    });
     const admin = createAdminHandler({
       serving: () => undefined,
       problem: () => this.#problem,

@@ -91,6 +91,10 @@ spec:
                 secretKeyRef:
                   name: ursula
                   key: cluster-secret
+            # Pods can have public IPv6 addresses, which a node without tokens would refuse. Our
+            # services are internal. Set URSULA_AUTH_FILE before you expose one.
+            - name: URSULA_ALLOW_PUBLIC_CALLERS
+              value: "on"
             - name: URSULA_LOG_FORMAT
               value: json
           ports:

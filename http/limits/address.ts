@@ -9,6 +9,7 @@ import {
   type IpRange,
   isIn,
   parseAddress,
+  parsePeer,
   parseRange,
 } from "../../io/egress/mod.ts";
 import { LruCache } from "../../io/mod.ts";
@@ -25,8 +26,6 @@ const KNOWN_MAX = 16_384;
 const HOP_LENGTH_MAX = 64;
 /** How many addresses of a header {@linkcode Addresses.describe} looks at. */
 const HOPS_MAX = 16;
-/** The prefix with which dual-stack sockets report an IPv4 address. */
-const MAPPED = /^::ffff:(?=\d+\.)/i;
 /** An address in a header: `1.2.3.4`, `1.2.3.4:80`, `"[::1]:80"` or `::1`. */
 const HOP = /^"?(?:\[([^\]]+)\](?::\w+)?|([\d.]+)(?::\w+)?|([^"]+))"?$/;
 const FOR = /(?:^|;)\s*for=([^;]*)/i;
@@ -129,7 +128,7 @@ export class Addresses {
     let known = this.#known.get(hop);
     if (known === undefined) {
       const [, bracketed, short, plain] = HOP.exec(hop) ?? [];
-      const address = parseAddress((bracketed ?? short ?? plain ?? "").replace(MAPPED, ""));
+      const address = parsePeer(bracketed ?? short ?? plain ?? "");
       known = address === undefined ? null : {
         text: address.text,
         network: address.length === 32 ? address.text : networkOf(address),

@@ -46,8 +46,12 @@ const OF_ALL: readonly ErrorCode[] = [
 ];
 const OF_NAMES: readonly ErrorCode[] = ["path_too_long", "invalid_bucket_id", "reserved_name"];
 const OF_TOKENS: readonly ErrorCode[] = ["unauthorized", "forbidden", "keys_unavailable"];
-/** Errors that keep websites away from the admin address, and from a server without tokens. */
-const OF_WEBSITES: readonly ErrorCode[] = ["origin_forbidden", "host_forbidden"];
+/** Errors that keep strangers away from the admin address, and from a server without tokens. */
+const OF_STRANGERS: readonly ErrorCode[] = [
+  "origin_forbidden",
+  "host_forbidden",
+  "address_forbidden",
+];
 const OF_CHANGES: readonly ErrorCode[] = [
   ...["invalid_header", "upgrade_unfinished", "disk_full", "memory_full"] as const,
   ...["directory_gone", "invalid_delivery", "outcome_unknown"] as const,
@@ -58,7 +62,7 @@ const OF_BODIES: readonly ErrorCode[] = [
 
 /** Errors that are not specific to an operation. */
 export const GENERAL_ERRORS: ReadonlySet<string> = new Set([
-  ...[...OF_ALL, ...OF_NAMES, ...OF_TOKENS, ...OF_WEBSITES, ...OF_CHANGES, ...OF_BODIES],
+  ...[...OF_ALL, ...OF_NAMES, ...OF_TOKENS, ...OF_STRANGERS, ...OF_CHANGES, ...OF_BODIES],
   ...["connection_limit", "bucket_full"],
 ]);
 
@@ -76,7 +80,7 @@ export function errorsOf(facts: ErrorFacts, description: Description): SentError
   const isChange = facts.method !== "GET" && facts.method !== "HEAD";
   const all = [
     ...errors,
-    ...[...OF_ALL, ...OF_TOKENS, ...OF_WEBSITES],
+    ...[...OF_ALL, ...OF_TOKENS, ...OF_STRANGERS],
     ...facts.path.includes("{") ? OF_NAMES : [],
     ...isChange ? OF_CHANGES : [],
     ...body === undefined ? [] : OF_BODIES,

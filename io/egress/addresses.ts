@@ -8,6 +8,7 @@
  */
 
 import { isIP } from "node:net";
+import { networkInterfaces } from "node:os";
 
 /** An IP address. */
 export interface IpAddress {
@@ -50,6 +51,24 @@ export function parseAddress(text: string): IpAddress | undefined {
 /** Parses the host of a URL. Undefined if it is a name. */
 export function parseHost(hostname: string): IpAddress | undefined {
   return parseAddress(hostname.replace(/^\[|\]$/g, ""));
+}
+
+/** Parses a caller's address. Dual-stack sockets report IPv4 as `::ffff:10.0.0.1`, which this undoes. */
+export function parsePeer(text: string): IpAddress | undefined {
+  const address = parseAddress(text);
+  return address !== undefined && address.value >> 32n === 0xffffn
+    ? ipv4From(address.value)
+    : address;
+}
+
+/** Returns the addresses of this machine's network interfaces, or none if a sandbox hides them. */
+export function ownAddresses(): string[] {
+  try {
+    return Object.values(networkInterfaces()).flat()
+      .flatMap((own) => parseAddress(own?.address ?? "")?.text ?? []);
+  } catch {
+    return [];
+  }
 }
 
 function joined(parts: readonly number[], bits: bigint): bigint {

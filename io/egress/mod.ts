@@ -83,7 +83,9 @@ export {
   type IpRange,
   isIn,
   isNearby,
+  ownAddresses,
   parseAddress,
   parseHost,
+  parsePeer,
   parseRange,
 } from "./addresses.ts";

@@ -9,15 +9,26 @@ import type { Option } from "./options.ts";
 import { ConfigError, type OptionValues } from "./types.ts";
 
 /** Keys of the options for authentication and TLS. */
-type SecurityKey = "authFile" | Extract<keyof OptionValues, `tls${string}` | `clusterTls${string}`>;
+type SecurityKey =
+  | "authFile"
+  | "allowPublicCallers"
+  | Extract<keyof OptionValues, `tls${string}` | `clusterTls${string}`>;
 
 /** The options under "Security". */
 export const SECURITY_OPTIONS: { readonly [K in SecurityKey]: Option<OptionValues[K]> } = {
   authFile: pathOption(
     "auth-file",
     "Enable authentication with these tokens",
-    "Without it, anyone can do anything.",
+    "Without it, anyone in a private network can do anything.",
   ),
+  allowPublicCallers: {
+    flag: "allow-public-callers",
+    group: "Security",
+    kind: kinds.onOff,
+    fallback: false,
+    help: "Serve any address without tokens",
+    details: "See [Ports](security.md#ports).",
+  },
   tlsCert: pathOption(
     "tls-cert",
     "TLS certificate for clients and operators",

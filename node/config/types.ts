@@ -162,8 +162,10 @@ export interface OptionValues {
   readonly corsOrigin: CorsOrigin | undefined;
   /** URL at which clients reach the node. Default: derived from each request. */
   readonly publicUrl: string | undefined;
-  /** File with tokens and issuers. Without it, anyone can do anything. */
+  /** File with tokens and issuers. Without it, callers need no token. */
   readonly authFile: string | undefined;
+  /** Whether the client port serves public IP addresses although there is no `authFile`. */
+  readonly allowPublicCallers: boolean;
   /** Certificate chain for clients and operators. Without it, the server speaks plain HTTP. */
   readonly tlsCert: string | undefined;
   /** Private key of `tlsCert`. */

@@ -94,6 +94,7 @@ Deno.test("deploy/kubernetes starts one node of the cluster per pod", async () =
       URSULA_RAFT_NODE_ID: String(ordinal + 1),
     });
     assert.deepEqual(warnings, []);
+    assert.ok(config.allowPublicCallers);
     const { cluster } = config;
     assert.ok(cluster?.initMembership && cluster.secret === GIVEN);
     assert.equal(cluster.peers.length, replicas);

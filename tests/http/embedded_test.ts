@@ -113,7 +113,7 @@ for (const [config, status] of PUBLIC_URLS) {
   test(`gives a local webhook ${status} with ${JSON.stringify(config)}`, config, async (node) => {
     await using worker = Deno.serve(LOOPBACK, () => new Response());
     const webhook = { url: `http://127.0.0.1:${worker.addr.port}/` };
-    const response = await node.fetch("http://ursula/__ds/subscriptions/worker", {
+    const response = await node.fetch("http://ursula/v1/stream/__ds/subscriptions/worker", {
       method: "PUT",
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ type: "webhook", pattern: "demo/*", webhook }),

@@ -210,6 +210,16 @@ Deno.test("without an auth file, every route refuses websites, and serves local 
   });
 });
 
+Deno.test("without an auth file, only health checks serve public addresses", async () => {
+  await using node = await GuardedNode.start({ refusesForeignPages: true, publicCallers: [] });
+  await tryAll(node, async (trial) => {
+    const followed = await trial.send({ address: "203.0.113.7" });
+    if (/^GET \/(healthz|readyz)$/.test(trial.request.name)) return assertServed(trial, followed);
+    assertStatus(followed, 403);
+    assertServed(trial, await trial.send({ address: "::ffff:172.18.0.3" }));
+  });
+});
+
 /** The only requests that no limit refuses. */
 const FREE = /^GET \/(healthz|readyz)$|\/(ack|release|callback)\b/;
 

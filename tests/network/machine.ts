@@ -59,7 +59,7 @@ export class Machine {
   /**
    * Drops incoming packets. The sender gets no error, as it would from a rule on its own machine.
    *
-   * @param match an nftables match, such as `ip saddr 192.0.2.3 tcp dport 4439`
+   * @param match an nftables match, such as `ip saddr 198.18.0.3 tcp dport 4439`
    */
   async drop(match: string): Promise<Drop> {
     const table = `drop${++this.#drops}`;

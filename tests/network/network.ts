@@ -10,8 +10,8 @@ import { type Drop, Machine } from "./machine.ts";
 /** Matches what an MTU black hole drops. */
 export const LARGE_PACKETS = "ip length > 1400";
 
-/** Reserved for documentation (RFC 5737). */
-const SUBNET = "192.0.2";
+/** Reserved for tests of networks (RFC 2544). Servers need no tokens for these addresses. */
+const SUBNET = "198.18.0";
 const BRIDGE = "bridge0";
 /** With segmentation offload, many TCP segments would cross a link, and be dropped, as one packet. */
 const NO_OFFLOAD = ["gso_max_segs", "1"];
