@@ -12,6 +12,7 @@ import { readRequiredClaims, type RequiredClaims, requiresAny } from "./claims.t
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";
 import { type AuthEntry, type Scope, SCOPES } from "./permissions.ts";
+import { refuseSharedFolders } from "./shared_folders.ts";
 import { PERMISSIONS, StreamPermissions } from "./stream_permissions.ts";
 import { StreamTemplates } from "./stream_templates.ts";
 
@@ -112,6 +113,7 @@ export function parseAuthFile(text: string): AuthFile {
   const issuers = top.objects("issuers", readIssuer);
   refuseSame("tokens", "sha256", tokens.map(({ sha256 }) => Buffer.from(sha256).toString("hex")));
   refuseSame("issuers", "issuer", issuers.map(({ issuer }) => issuer));
+  refuseSharedFolders(issuers);
   return { tokens, issuers };
 }
 
@@ -217,6 +219,7 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     named?.optional(scope, "its name in the tokens, or a list of names", textOrList) ?? [scope];
   const issuer = fields.needed("issuer", "the iss claim of the tokens", anyText);
   const streams = fields.object("streams", StreamTemplates.read);
+  requireUserLimits(fields);
   const permissions = readEntryPermissions(fields, streams !== undefined);
   return {
     ...permissions,
@@ -242,6 +245,20 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     bucketsClaim: fields.optional("buckets_claim", "the name of a claim", claim),
     streamsClaim: fields.optional("streams_claim", "the name of a claim", claim),
   };
+}
+
+/**
+ * Asks for `streams` before `scopes` and `buckets`, with which alone all users of a login could
+ * reach each other's streams.
+ */
+function requireUserLimits(fields: FieldReader): void {
+  const isLimited = ["streams", "streams_claim", "buckets_claim"].some((name) => fields.has(name));
+  if (isLimited || (fields.has("scopes") && fields.has("buckets"))) return;
+  throw fields.wrong(
+    "streams",
+    'a folder for each user, such as {"users/{sub}/*/**": ["read", "append", "create"]}; only an ' +
+      "issuer for services, which may use each other's data, has scopes and buckets instead",
+  );
 }
 
 function sourceOf(what: Pick<AuthEntry, "type" | "name" | "id">, entry: unknown): AuthEntry {

@@ -217,3 +217,14 @@ Deno.test("Gate.identify() never throws or accepts a random header", async () =>
     assert.match(String(visitor), /^the access token /);
   }));
 });
+
+Deno.test("parseAuthFile() asks an issuer for streams before scopes and buckets", () => {
+  const neither = { scopes: undefined, buckets: undefined };
+  for (const lacking of [neither, { scopes: undefined }, { buckets: undefined }]) {
+    assert.throws(() => parseAuthFile(issuer(lacking)), /issuers\[0\]\.streams: expected a folder/);
+  }
+  for (const claim of ["streams_claim", "buckets_claim"]) {
+    const text = issuer({ ...neither, [claim]: "mine" });
+    assert.throws(() => parseAuthFile(text), /issuers\[0\]\.scopes: expected/);
+  }
+});

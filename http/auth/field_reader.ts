@@ -35,6 +35,10 @@ export class FieldReader {
     return new AuthFileError(`${this.#at(name)}: expected ${expected}`);
   }
 
+  has(name: string): boolean {
+    return this.#values[name] !== undefined;
+  }
+
   /** Reads a field; undefined if it is missing. */
   optional<T>(
     name: string,

@@ -83,6 +83,22 @@ export class BucketPatterns {
   match(bucket: string): boolean {
     return this.#patterns.some((parts) => matches(parts, bucket));
   }
+
+  /** Whether some name matches both these patterns and the others. */
+  overlap(others: BucketPatterns): boolean {
+    return this.#patterns.some((one) => others.#patterns.some((other) => canBothMatch(one, other)));
+  }
+}
+
+/** Whether some text matches two patterns, which are split at their wildcards. */
+function canBothMatch(one: readonly string[], other: readonly string[]): boolean {
+  const [head = "", tail = ""] = [one[0], one.at(-1)];
+  const [otherHead = "", otherTail = ""] = [other[0], other.at(-1)];
+  if (one.length === 1) return matches(other, head);
+  if (other.length === 1) return matches(one, otherHead);
+  // Between its ends, a text has room for the inner parts of both.
+  return (head.startsWith(otherHead) || otherHead.startsWith(head)) &&
+    (tail.endsWith(otherTail) || otherTail.endsWith(tail));
 }
 
 /** Whether `text` matches a pattern. @param parts the pattern, split at its wildcards */

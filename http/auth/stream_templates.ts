@@ -25,10 +25,10 @@ const SEPARATOR = /\/(?![^{]*\})/;
 /** A segment that names a claim. */
 const PLACEHOLDER = /^\{([^{}\s]+)\}$/;
 /** Claims that are the same for all users of an app. */
-const COMMON_CLAIMS = ["iss", "aud", "azp", "client_id"];
+export const COMMON_CLAIMS: readonly string[] = ["iss", "aud", "azp", "client_id"];
 
 /** A pattern's own text, or the name of the claim that fills the segment. */
-type Segment = string | { readonly claim: string };
+export type Segment = string | { readonly claim: string };
 
 interface Template {
   readonly text: string;
@@ -100,11 +100,10 @@ export class StreamTemplates {
     return !personal.some(({ segments }) => isCovered(widest(segments), common));
   }
 
-  /** Whether the same claim values would get a folder here and in `other`, of another issuer. */
-  sharesFoldersWith(other: StreamTemplates): boolean {
-    const theirs = other.#personal.map(folderOf);
-    return this.#personal.some((one) =>
-      !one.claims.includes("iss") && theirs.includes(folderOf(one))
+  /** The folders that users get: each template that differs between them, up to its last claim. */
+  get folders(): (readonly Segment[])[] {
+    return this.#personal.filter(({ permissions }) => permissions.length > 0).map(({ segments }) =>
+      segments.slice(0, segments.findLastIndex((one) => typeof one === "object") + 1)
     );
   }
 
@@ -186,11 +185,6 @@ function readTemplate(where: string, text: string, permissions: unknown): Templa
 
 function isClaim(segment: Segment | undefined, name: string): boolean {
   return typeof segment === "object" && segment.claim === name;
-}
-
-/** Returns the part of a template up to its last claim, with `*` for each claim. */
-function folderOf({ segments }: Template): string {
-  return widest(segments.slice(0, segments.findLastIndex((one) => typeof one === "object") + 1));
 }
 
 /** Returns the pattern for all streams that these segments can give to anybody. */

@@ -13,7 +13,7 @@ export function authFileWarnings({ tokens, issuers }: AuthFile): string[] {
     ...tokens.flatMap((token, at) => [...entryWarnings(`tokens[${at}]`, token)]),
     ...issuers.flatMap((issuer, at) => [
       ...entryWarnings(`issuers[${at}]`, issuer),
-      ...issuerWarnings(`issuers[${at}]`, issuer, issuers.slice(0, at)),
+      ...issuerWarnings(`issuers[${at}]`, issuer),
     ]),
   ];
 }
@@ -27,25 +27,14 @@ function* entryWarnings(where: string, { buckets, upstreams }: EntryPermissions)
   if (at >= 0) yield `${where}.buckets[${at}] matches no bucket: leave out slashes and white space`;
 }
 
-function* issuerWarnings(
-  where: string,
-  issuer: IssuerEntry,
-  earlier: readonly IssuerEntry[],
-): Iterable<string> {
-  const { toleranceMs, streams } = issuer;
+function* issuerWarnings(where: string, issuer: IssuerEntry): Iterable<string> {
+  const { toleranceMs } = issuer;
   if (toleranceMs > 0 && toleranceMs < 1000) {
     yield `${where}.clock_tolerance means ${toleranceMs}ms; add the unit, such as ${toleranceMs}s`;
   }
   if (letsUsersMix(issuer)) {
     yield `${where} lets all its users reach each other's streams: give each a folder with ` +
       '"streams": {"users/{sub}/*/**": ["read", "append", "create"]}, or set streams_claim';
-  }
-  const twin = earlier.findIndex((other) =>
-    other.streams && streams?.sharesFoldersWith(other.streams)
-  );
-  if (twin >= 0) {
-    yield `${where}.streams has the same folders as issuers[${twin}].streams: ` +
-      "a user of one reaches the streams of the other's user with the same ID";
   }
 }
 

@@ -51,11 +51,3 @@ Deno.test("authFileWarnings() finds issuers whose users can reach each other's s
   ];
   for (const issuer of separate) assert.deepEqual(ofIssuers(issuer), []);
 });
-
-Deno.test("authFileWarnings() finds issuers that give out the same folders", () => {
-  const other = { streams: { "staff/{sub}/**": READ } };
-  assert.deepEqual(ofIssuers(FOLDERS, other), []);
-  const [line, ...more] = ofIssuers(FOLDERS, other, { streams: { "users/{uid}/chats/*": READ } });
-  assert.match(line ?? "", /^issuers\[2\]\.streams has the same folders as issuers\[0\]\.streams/);
-  assert.deepEqual(more, []);
-});

@@ -52,8 +52,8 @@ Deno.test("users of a real login only reach their own folders", browserOptions, 
   await using oidcProvider = await startOidcProvider();
   const logins = { "Better Auth": betterAuth, "oidc-provider": oidcProvider };
   const { issuers: [entry] } = parseJsonc(await example("auth")) as { issuers: object[] };
-  const issuers = Object.entries(logins)
-    .map(([name, login]) => ({ ...entry, ...login.entry, name, clock_tolerance: "1s" }));
+  const issuers = Object.values(logins)
+    .map((login) => ({ ...entry, ...login.entry, clock_tolerance: "1s" }));
   const path = await Deno.makeTempFile();
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(() => Deno.remove(path));
