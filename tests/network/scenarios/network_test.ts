@@ -8,7 +8,7 @@ import { networkTest } from "../network_case.ts";
 networkTest(import.meta, "machines have no way out, and their own files", async (network) => {
   const [one, other] = [await network.add(), await network.add()];
   for (const machine of [network.local, one, other]) {
-    assert.match(await machine.run("ip", "route"), /^192\.0\.2\.0\/24 .*\n$/);
+    assert.match(await machine.run("ip", "route"), /^198\.18\.0\.0\/24 .*\n$/);
   }
   const path = await Deno.makeTempFile();
   await one.replaceFile(path, "replaced");
