@@ -111,6 +111,11 @@ export class RareParts {
   inputBytes = 0;
   /** The request that has closed the stream, if it had a producer. */
   closedBy: ProducerStamp | undefined = undefined;
+  /**
+   * While the stream is open: the request with `Stream-Replace` with which it began. No append of
+   * that epoch is stored under its sequence number or a lower one.
+   */
+  replacedBy: ProducerStamp | undefined = undefined;
   fork: ForkOrigin | undefined = undefined;
   link: HomeLink | undefined = undefined;
   /** Number of forks of this stream. */

@@ -9,7 +9,7 @@ import type { Subscription } from "./subscriptions/subscriptions.ts";
 
 /** Memory per stream. Includes its log, which an empty stream gets with its first append. */
 export const STREAM_BYTES = 550;
-const RARE_BYTES = 200;
+const RARE_BYTES = 208;
 /** Memory for a small object with a few fields, such as a stream's retention limits. */
 export const PART_BYTES = 100;
 /** Memory for a string, without its characters. */
@@ -46,6 +46,7 @@ function weighRare(rare: RareParts): number {
   if (producers !== undefined) bytes += MAP_BYTES;
   if (inputs !== undefined) bytes += MAP_BYTES;
   if (closedBy !== undefined) bytes += PART_BYTES + textBytes(closedBy.id);
+  if (rare.replacedBy !== undefined) bytes += PART_BYTES + textBytes(rare.replacedBy.id);
   if (rare.beforeDeliveries !== undefined) bytes += ENTRY_BYTES;
   if (rare.copy !== undefined) {
     bytes += PART_BYTES + textBytes(rare.copy.note);

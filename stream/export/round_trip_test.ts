@@ -310,6 +310,9 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
     17,
   ]);
 
+  const newest = await checkHistories(fc.constant("later"), [SINCE.rememberingReplacements]);
+  for (const field of newest) seen.add(field);
+
   // A field that nothing sets could be lost unnoticed. The fixed history has those that chance can miss.
   for (const state of await fixedStates()) liveState(state, seen);
   const unseen = ["Stream", "RareParts", "Subscription", "CursorSet", "Queue"].flatMap((owner) =>

@@ -197,6 +197,7 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
     (rare) => rare.pending,
     (rare, pending, { state }) => rare.pending = pending?.map((one) => withTerm(state, one)),
   ),
+  replacedBy: stored(since(24, optional(group(producer)))),
   producers: following(({ producers }, commandVersion) =>
     producers && recordsOf("producers", {}, producers.inOrder(commandVersion))
   ),

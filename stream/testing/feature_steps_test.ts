@@ -161,6 +161,13 @@ const LATER: Maker[] = [
     ) => ({ atMs, index, stream: stream.index })),
   }),
   () => ({ type: "resume", beside: "" }),
+  ({ index }, one) => ({
+    type: "create",
+    key: one(...KEYS),
+    closed: false,
+    producer: { id: "p", epoch: index, seq: 0 },
+    replaces: true,
+  }),
   ({ stampMs }, one) => ({
     type: "append",
     key: one(...KEYS),

@@ -34,7 +34,8 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (isInputProcessed(state, stream, command)) return { ok: "repeated", facts: factsOf(stream) };
   if (stream.closed) return onClosed(stream, command, body);
   if (producer !== undefined) {
-    const outcome = producerOutcome(stream, producer, state.stampMs, state.commandVersion);
+    const outcome = refuseUsedNumber(stream, producer) ??
+      producerOutcome(stream, producer, state.stampMs, state.commandVersion);
     if (outcome !== undefined) return outcome;
   }
   if (body !== undefined && !sameMediaType(stream.type, command.contentType ?? "")) {
@@ -58,9 +59,10 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (refusal !== undefined) return refusal;
 
   state.exportHook?.preserve(stream);
-  const weighsMore = (input !== undefined && stream.rare?.inputs === undefined) ||
+  const isWeightChanged = command.closed ||
+    (input !== undefined && stream.rare?.inputs === undefined) ||
     (command.streamSeq !== undefined && command.streamSeq.length !== last?.length) ||
-    (producer !== undefined && (command.closed || producer.seq === 0));
+    producer?.seq === 0;
   state.noteChange(stream);
   if (input !== undefined) {
     const moved = {
@@ -92,7 +94,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (command.closed) close(state, stream);
   markWritten(stream, state.stampMs);
   if (stream.rare?.ttlSeconds !== undefined) stream.rare.touchedMs = state.stampMs;
-  if (weighsMore) state.recount(stream);
+  if (isWeightChanged) state.recount(stream);
   const facts = factsOf(stream);
   const outcome: AppendOutcome = producer === undefined
     ? { ok: "appended", facts }
@@ -103,6 +105,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
 /** Closes a stream. Its scheduled messages are dropped, so they no longer suspend its TTL. */
 export function close(state: GroupData, stream: Stream): void {
   stream.closed = true;
+  if (stream.rare !== undefined) stream.rare.replacedBy = undefined;
   state.changed.add(stream.key);
   state.waiting.removeAll(stream);
   state.deadlines.restore(stream);
@@ -119,7 +122,8 @@ export function storedAppend(state: GroupData, command: AppendId): AppendOutcome
   if (producer === undefined) return undefined;
   const outcome = stream.closed
     ? onClosed(stream, command, undefined)
-    : producerOutcome(stream, producer, 0, state.commandVersion);
+    : refuseUsedNumber(stream, producer) ??
+      producerOutcome(stream, producer, 0, state.commandVersion);
   return outcome !== undefined && "ok" in outcome ? outcome : undefined;
 }
 
@@ -149,6 +153,22 @@ function onClosed(stream: Stream, command: AppendId, body: Body | undefined): Pr
 
 type AppendOutcome = Extract<Outcome, { ok: "appended" | "repeated" }>;
 type ProducerOutcome = AppendOutcome | Extract<Outcome, { refused: unknown }>;
+
+/**
+ * Refuses an append that looks like a duplicate of the replacement with which the stream began.
+ * That request had no body, so a success would lose the append.
+ */
+function refuseUsedNumber(
+  stream: Stream,
+  { id, epoch, seq }: ProducerStamp,
+): ProducerOutcome | undefined {
+  const by = stream.rare?.replacedBy;
+  if (by === undefined || by.id !== id || by.epoch !== epoch || seq > by.seq) return undefined;
+  const known = stream.rare?.producers?.get(id);
+  if (known?.epoch !== epoch) return undefined;
+  const facts = factsOf(stream);
+  return { refused: "producer_gap", facts, producerEpoch: epoch, expectedSeq: known.seq + 1 };
+}
 
 /** Returns the outcome of a duplicate or invalid producer header, otherwise undefined. */
 export function producerOutcome(

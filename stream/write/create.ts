@@ -66,6 +66,7 @@ export function applyCreate(state: GroupData, command: CreateStream): Outcome {
     : openBucket(state, bucketOf(key), version ?? 0);
   const stream = make(state, bucket, command, cut);
   setDefaultTtl(state, stream);
+  if (command.replaces && producer !== undefined) return replaced(state, stream, producer);
   return created("created", stream, producer);
 }
 
@@ -149,7 +150,7 @@ function replace(
     // are waiting for data aren't interrupted.
     state.exportHook?.preserve(stream);
     setWriter(state, stream, { closed, producer, streamSeq });
-    return created("created", stream, producer);
+    return replaced(state, stream, producer);
   }
   state.endStream(stream);
   const { ttlSeconds, expiresAtMs, retention } = rare ?? {};
@@ -157,7 +158,15 @@ function replace(
   const again = { type: "create", key: stream.key, closed: false, producer, ...settings } as const;
   const next = make(state, bucket, again, undefined);
   rareOf(next).hasDefaultTtl = rare?.hasDefaultTtl;
-  return created("created", next, producer);
+  return replaced(state, next, producer);
+}
+
+/** Records the request with `Stream-Replace` that has begun a stream, and returns its outcome. */
+function replaced(state: GroupData, stream: Stream, producer: ProducerStamp): Outcome {
+  if (state.commandVersion >= SINCE.rememberingReplacements) {
+    rareOf(stream).replacedBy = { ...producer, id: copyText(producer.id) };
+  }
+  return created("created", stream, producer);
 }
 
 function matches(stream: Stream, command: CreateStream): boolean {

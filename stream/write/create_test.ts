@@ -229,3 +229,31 @@ table(
   put demo/a replace producer=p/7/0            -> refused stream_exists
   `,
 );
+
+table(
+  "an append can't use the numbers of a replacement from command version 24",
+  `
+  use 23
+  put demo/old replace producer=p/5/0          -> created tail=0 producer=5/0
+  use 24
+  post demo/old body=x producer=p/5/0          -> repeated tail=0 producer=5/0
+  put demo/a replace producer=p/5/0            -> created tail=0 producer=5/0
+  post demo/a body=x producer=p/5/0            -> refused producer_gap tail=0 epoch=5 expected=1
+  post demo/a close producer=p/5/0             -> refused producer_gap tail=0 epoch=5 expected=1
+  post demo/a body=x producer=p/5/1            -> appended tail=1 producer=5/1
+  post demo/a body=x producer=p/5/1            -> repeated tail=1 producer=5/1
+  post demo/a body=x producer=p/5/0            -> refused producer_gap tail=1 epoch=5 expected=2
+  put demo/a replace producer=p/5/0            -> existed tail=1 producer=5/1
+  put demo/a replace producer=p/5/2            -> created tail=0 producer=5/2
+  post demo/a body=x producer=p/5/2            -> refused producer_gap tail=0 epoch=5 expected=3
+  post demo/a body=x producer=q/5/0            -> appended tail=1 producer=5/0
+  post demo/a body=x producer=q/5/0            -> repeated tail=1 producer=5/0
+  post demo/a body=x producer=p/6/0            -> appended tail=2 producer=6/0
+  post demo/a body=x producer=p/6/0            -> repeated tail=2 producer=6/0
+  put demo/b
+  put demo/b replace producer=p/5/0            -> created tail=0 producer=5/0
+  post demo/b body=x producer=p/5/0            -> refused producer_gap tail=0 epoch=5 expected=1
+  put demo/c body=x producer=p/5/0             -> created tail=1 producer=5/0
+  post demo/c body=x producer=p/5/0            -> repeated tail=1 producer=5/0
+  `,
+);

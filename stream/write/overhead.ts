@@ -38,8 +38,8 @@ export function keptForForks(stream: Stream): number {
   return stream.softDeleted ? overheadOfStream(stream) : deletedBytes(stream);
 }
 
-function writerBytes({ producers, lastStreamSeq, closedBy, copy }: RareParts): number {
-  let bytes = (lastStreamSeq?.length ?? 0) + (closedBy?.id.length ?? 0);
+function writerBytes({ producers, lastStreamSeq, closedBy, replacedBy, copy }: RareParts): number {
+  let bytes = (lastStreamSeq?.length ?? 0) + ((closedBy ?? replacedBy)?.id.length ?? 0);
   if (producers !== undefined) bytes += producers.size * ROW_BYTES + producers.idBytes();
   if (copy === undefined) return bytes;
   for (const { incarnation, recovery = "" } of copy.lineage) {

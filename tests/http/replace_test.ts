@@ -39,3 +39,21 @@ Deno.test("Stream-Replace needs a producer, and nothing to store", async () => {
   assertError(await replace(path, 1, { "stream-forked-from": path }), "invalid_header");
   assertError(await replace(path, 1, {}, "text"), "invalid_header");
 });
+
+Deno.test("an append with the number of a replacement is told the next one", async () => {
+  const path = await api.create(TEXT);
+  assertStatus(await replace(path, 1), 201);
+  const append = (seq: number) =>
+    api.post(path, TEXT, "new", {
+      "producer-id": "p",
+      "producer-epoch": "1",
+      "producer-seq": `${seq}`,
+    });
+  const refusal = await append(0);
+  assertError(refusal, "producer_gap");
+  assert.equal(refusal.headers.get("producer-expected-seq"), "1");
+  assertStatus(await append(1), 200);
+  assertStatus(await append(1), 204);
+  assertStatus(await replace(path, 1), 200);
+  assert.equal((await api.get(path)).text, "new");
+});
