@@ -15,13 +15,13 @@ export type BuiltinFold = keyof typeof BUILTIN_FOLDS | typeof COMPACTING_FOLD;
 /**
  * A reducer that needs no WebAssembly module. `yjs/trim` is the variant of `yjs` for a fold that
  * deletes (trims) the messages that its stored state contains. The variants with `/numeric` also
- * take numbers as keys.
+ * take numbers as keys, and those with `/decimal` also count numbers in strings.
  */
 export type BuiltinReducer =
   | BuiltinFold
   | "yjs/trim"
   | "latest-by-key/numeric"
-  | "totals-by-key/numeric";
+  | `totals-by-key${"" | "/numeric"}${"" | "/decimal"}`;
 
 /** Whether `fold` names a built-in fold for Yjs documents. */
 export function isYjs(fold: unknown): boolean {

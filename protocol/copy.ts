@@ -38,8 +38,9 @@ export interface FoldJson {
   readonly module?: string | undefined;
   readonly snapshot_every: number;
   readonly trim: boolean;
-  /** Only set for the folds that have this setting. */
+  /** This setting and the next are only set for the folds that have them. */
   readonly numeric_keys?: boolean | undefined;
+  readonly decimal_strings?: boolean | undefined;
 }
 
 /** The snapshot or stored fold state that replaces a stream's deleted messages. */

@@ -177,6 +177,7 @@ export type Outcome =
     readonly settled: boolean;
     /** What the group has decided, see `FoldSettings` and `BucketFold`. */
     readonly numericKeys?: boolean | undefined;
+    readonly decimalStrings?: boolean | undefined;
     readonly discardedIn?: number | undefined;
   }
   /**

@@ -220,3 +220,17 @@ Deno.test("with numeric keys, folds by key take a number as its exact text", () 
     assert.equal(folded(new Fold(bytes("")), ...messages)[1], keys.length - 1);
   }
 });
+
+Deno.test("with decimal strings, totals-by-key counts a string that is exactly a JSON number", () => {
+  const messagesOf = (...values: string[]) => values.map((one) => `{"key":"a","value":${one}}`);
+  const counted = messagesOf("30", '"12.50"', '"-0.5"', '"1E+2"', '"\\u0031"');
+  const others = ["", " 1", "1\n", "+1", "01", ".5", "1.", "1,5", "0x10", "NaN", "1e999", "null"];
+  const skipped = messagesOf(...others.map((one) => JSON.stringify(one)), '["1"]');
+  const fold = (decimalStrings: boolean) =>
+    folded(new TotalsByKey(bytes(""), { decimalStrings }), ...counted, ...skipped);
+  assert.deepEqual(fold(true), [
+    `{"a":{"sum":143,"count":5,"min":-0.5,"max":100}}`,
+    skipped.length,
+  ]);
+  assert.equal(fold(false)[0], `{"a":{"sum":30,"count":1,"min":30,"max":30}}`);
+});

@@ -70,7 +70,12 @@ export class Builtins {
         return new CompactedChanges(state);
       case "totals-by-key":
       case "totals-by-key/numeric":
-        return new TotalsByKey(state, { numericKeys: fold !== "totals-by-key" });
+      case "totals-by-key/decimal":
+      case "totals-by-key/numeric/decimal":
+        return new TotalsByKey(state, {
+          numericKeys: fold.includes("/numeric"),
+          decimalStrings: fold.includes("/decimal"),
+        });
       case "yjs":
       case "yjs/trim":
         if (yjs === undefined) throw new Error("invariant: yjs is loaded");

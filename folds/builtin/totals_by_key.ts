@@ -5,6 +5,15 @@ import { keyedMessageOf, type KeyOptions } from "./keyed_messages.ts";
 /** The memory of a key and its totals, without the key's characters. */
 const KEY_BYTES = 200;
 
+/** A number as RFC 8259 writes it. `Number()` would also accept `""`, `" 1"` and `"0x10"`. */
+const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
+
+/** Settings of `totals-by-key`. */
+export interface TotalsOptions extends KeyOptions {
+  /** Whether a string that is exactly a JSON number counts as that number, or is skipped. */
+  readonly decimalStrings?: boolean;
+}
+
 /** The aggregates of one key's values. */
 interface Totals {
   sum: number;
@@ -22,9 +31,9 @@ export class TotalsByKey implements Reducer {
   /** Worth caching, because parsing a large state again takes longer than folding a message. */
   readonly isReusable = true;
   readonly #totals: Map<string, Totals>;
-  readonly #options: KeyOptions;
+  readonly #options: TotalsOptions;
 
-  constructor(state: Uint8Array, options: KeyOptions = {}) {
+  constructor(state: Uint8Array, options: TotalsOptions = {}) {
     this.#options = options;
     const text = state.length === 0 ? "{}" : jsonText(state);
     const value: unknown = text === undefined ? undefined : JSON.parse(text);
@@ -38,11 +47,14 @@ export class TotalsByKey implements Reducer {
     const text = jsonText(message);
     const keyed = text === undefined ? undefined : keyedMessageOf(text, this.#options);
     if (keyed === undefined) return false;
-    const key: string = JSON.parse(keyed.key), value: unknown = JSON.parse(keyed.value);
-    if (value === null) {
+    const key: string = JSON.parse(keyed.key), given: unknown = JSON.parse(keyed.value);
+    if (given === null) {
       this.#totals.delete(key);
       return true;
     }
+    const isDecimal = this.#options.decimalStrings && typeof given === "string" &&
+      JSON_NUMBER.test(given);
+    const value = isDecimal ? Number(given) : given;
     // Check for Infinity, because a JSON number can be too large for a double.
     if (typeof value !== "number" || !Number.isFinite(value)) return false;
     const found = this.#totals.get(key);

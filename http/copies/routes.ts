@@ -70,6 +70,7 @@ const STREAM = named(
       snapshot_every: integer("The state is stored after this many bytes of messages."),
       trim: flag("Each stored state deletes its messages."),
       numeric_keys: optional(flag("A fold by key also takes numbers as keys.")),
+      decimal_strings: optional(flag("`totals-by-key` also counts numbers in strings.")),
     }, "Its fold, or that of its bucket.")),
     has_own_fold: flag("The fold is its own."),
     has_forks: flag("Forks would keep its path taken if it was deleted."),

@@ -51,6 +51,7 @@ import {
   mediaType,
   offsetAt,
   type Refusal,
+  TOTALS_FOLD,
 } from "../../stream/mod.ts";
 import { keyOrDraft } from "../copies/drafts.ts";
 import { matchesEtag } from "../etag.ts";
@@ -117,7 +118,8 @@ export async function putFold(
       consent,
     );
   if (!("ok" in result)) return respondRefusal(result);
-  const settings = settingsOf({ ...wanted, numericKeys: result.numericKeys });
+  const { numericKeys, decimalStrings } = result;
+  const settings = settingsOf({ ...wanted, numericKeys, decimalStrings });
   return respondJson(result.created ? 201 : 200, settingsJson(settings));
 }
 
@@ -282,6 +284,7 @@ async function readFold(
     trim,
     compact = false,
     numeric_keys: numericKeys,
+    decimal_strings: decimalStrings,
     ...others
   } = asked;
   const [unknown] = Object.keys(others);
@@ -300,6 +303,12 @@ async function readFold(
       return notValid(`only ${KEYED_FOLDS.join(" and ")} have numeric_keys`);
     }
   }
+  if (decimalStrings !== undefined) {
+    if (typeof decimalStrings !== "boolean") {
+      return notValid("decimal_strings must be true or false");
+    }
+    if (builtin !== TOTALS_FOLD) return notValid(`only ${TOTALS_FOLD} has decimal_strings`);
+  }
   if (compact) {
     if (builtin !== "state-protocol") return notValid("only state-protocol can compact a stream");
     return trims ? notValid(NO_TRIM) : { fold: COMPACTING_FOLD, storeEvery, trims };
@@ -317,7 +326,7 @@ async function readFold(
   if (typeof builtin !== "string" || !names.includes(builtin)) {
     return notValid(`builtin must be one of: ${names.join(", ")}`);
   }
-  return { fold: builtin as BuiltinFold, storeEvery, trims, numericKeys };
+  return { fold: builtin as BuiltinFold, storeEvery, trims, numericKeys, decimalStrings };
 }
 
 /** Reads what a request allows a change of a fold to do. */

@@ -67,6 +67,9 @@ const COMPACT = flag("With `state-protocol`: readers from the beginning get the 
 const NUMERIC_KEYS = flag(
   "With a fold by key: a number is a key, too. New bindings have it by default.",
 );
+const DECIMAL_STRINGS = flag(
+  'With `totals-by-key`: a string such as `"12.50"` counts, too. New bindings have it by default.',
+);
 const REPLACE = header(
   "Stream-Replace",
   flag("Replaces another fold. The same built-in, or a module after a module, keeps the state."),
@@ -84,6 +87,7 @@ const SETTINGS = {
   trim: TRIM,
   compact: optional(COMPACT),
   numeric_keys: optional(NUMERIC_KEYS),
+  decimal_strings: optional(DECIMAL_STRINGS),
 };
 const FOLD = named("Fold", object(SETTINGS));
 
@@ -107,6 +111,7 @@ const PUT: Omit<Description, "id"> = {
             trim: optional(TRIM),
             compact: optional(COMPACT),
             numeric_keys: optional(NUMERIC_KEYS),
+            decimal_strings: optional(DECIMAL_STRINGS),
           },
           undefined,
           { additionalProperties: false },

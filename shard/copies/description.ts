@@ -9,10 +9,10 @@ import { COPY_INPUT } from "../../stream/copies/commands.ts";
 import {
   COMPACTING_FOLD,
   DISCARDED,
+  extrasJsonOf,
   factsOf,
   type FoldSettings,
   type GroupState,
-  KEYED_FOLDS,
   type ObjectName,
   offsetAt,
   snapshotFor,
@@ -87,13 +87,13 @@ export function spareOf({ rare }: Stream): SpareState | undefined {
 /** Returns the JSON form of a fold's settings. */
 export function foldJsonOf(
   { folds }: GroupState,
-  { fold, storeEvery, trims, numericKeys = false }: FoldSettings,
+  settings: FoldSettings,
 ): FoldJson {
+  const { fold, storeEvery, trims } = settings;
   const which = fold === COMPACTING_FOLD
     ? { builtin: "state-protocol", compact: true as const }
     : folds.modules.has(fold)
     ? { module: fold }
     : { builtin: fold };
-  const keys = KEYED_FOLDS.includes(fold) && { numeric_keys: numericKeys };
-  return { ...which, snapshot_every: storeEvery, trim: trims, ...keys };
+  return { ...which, snapshot_every: storeEvery, trim: trims, ...extrasJsonOf(settings) };
 }

@@ -113,6 +113,7 @@ export const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.ent
     version: uint,
     settled: flag,
     numericKeys: optional(flag),
+    decimalStrings: optional(flag),
     discardedIn: optional(uint),
   }),
 }));

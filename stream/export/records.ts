@@ -57,6 +57,7 @@ export const foldSettings = {
   storeEvery: number,
   trims: flag,
   numericKeys: since(23, optional(flag)),
+  decimalStrings: since(24, optional(flag)),
 } satisfies TypesOf<FoldSettings>;
 
 /** Settings of a subscription with `concurrency`, which lets several workers run at once. */

@@ -275,7 +275,10 @@ Deno.test("GroupState.import() restores drafts, copies and holds that change dur
 });
 
 Deno.test("GroupState.import() restores folds that are replaced during the export", async () => {
-  const seen = await checkHistories(fc.constant("swaps"), [SINCE.replacingFolds]);
+  const seen = await checkHistories(fc.constant("swaps"), [
+    SINCE.replacingFolds,
+    SINCE.decimalStrings,
+  ]);
   assert.ok(seen.has("RareParts.spare"));
 });
 

@@ -16,7 +16,14 @@ import type { StreamKey } from "../types.ts";
 import type { Bucket } from "../write/buckets.ts";
 import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
 import type { FOLD_COMMANDS } from "./commands.ts";
-import { type BucketFold, foldedTo, KEYED_FOLDS, originOf, supports } from "./folds.ts";
+import {
+  type BucketFold,
+  foldedTo,
+  KEYED_FOLDS,
+  originOf,
+  supports,
+  TOTALS_FOLD,
+} from "./folds.ts";
 import { losesOnlyCopy } from "./only_copies.ts";
 import { changeFold, discardStates, inheritStates } from "./spare_states.ts";
 import { DISCARDED, inherits, isModule, nameSnapshot, stateNameIn } from "./state_names.ts";
@@ -31,26 +38,37 @@ export const FOLD_HANDLERS: Handlers<typeof FOLD_COMMANDS> = {
   retry_fold: applyRetryFold,
 };
 
+/** The settings that let a built-in fold use messages which its older bindings skip. */
+type Extras = Pick<FoldSettings, "numericKeys" | "decimalStrings">;
+
 function isSame(one: FoldSettings, other: FoldSettings): boolean {
-  return one.fold === other.fold && one.storeEvery === other.storeEvery &&
-    one.trims === other.trims && one.numericKeys === other.numericKeys;
+  return one.storeEvery === other.storeEvery && hasSameStates(one, other);
+}
+
+function hasSameStates(one: FoldSettings | undefined, other: FoldSettings | undefined): boolean {
+  return one?.fold === other?.fold && one?.trims === other?.trims &&
+    one?.numericKeys === other?.numericKeys && one?.decimalStrings === other?.decimalStrings;
 }
 
 /**
  * Returns the settings that a command asks for, as they are stored.
  *
- * @param usual the value of `numericKeys` if the command has none
+ * @param usual the values of those that the command leaves out
  */
-function settingsFor(state: GroupData, asked: FoldSettings, usual: boolean): FoldSettings {
-  const { fold, contentType, takes, storeEvery, trims, numericKeys = usual } = asked;
-  const isKeyed = state.commandVersion >= SINCE.numericKeys && KEYED_FOLDS.includes(fold);
-  const texts = { fold: copyText(fold), contentType: copyText(contentType) };
-  return { ...texts, takes, storeEvery, trims, numericKeys: isKeyed && numericKeys || undefined };
+function settingsFor(state: GroupData, asked: FoldSettings, usual: Extras): FoldSettings {
+  const { fold, contentType, takes, storeEvery, trims } = asked;
+  const stored = (name: keyof Extras, isSupported: boolean): true | undefined =>
+    isSupported && state.commandVersion >= SINCE[name] && (asked[name] ?? usual[name]) || undefined;
+  return {
+    ...{ fold: copyText(fold), contentType: copyText(contentType), takes, storeEvery, trims },
+    numericKeys: stored("numericKeys", KEYED_FOLDS.includes(fold)),
+    decimalStrings: stored("decimalStrings", fold === TOTALS_FOLD),
+  };
 }
 
-/** Whether a caller who doesn't mention `numericKeys` wants them, if the fold `had` is bound. */
-function wantsNumericKeys({ replaces }: FoldConsent, had: FoldSettings | undefined): boolean {
-  return replaces || had === undefined || had.numericKeys === true;
+/** Returns the extras that a caller wants who doesn't mention them, if the fold `had` is bound. */
+function usualExtras({ replaces }: FoldConsent, had: FoldSettings | undefined): Extras {
+  return replaces || had === undefined ? { numericKeys: true, decimalStrings: true } : had;
 }
 
 function folding(
@@ -62,6 +80,7 @@ function folding(
   return {
     ...{ ok: "folding", created, version, settled },
     ...settings?.numericKeys && { numericKeys: true },
+    ...settings?.decimalStrings && { decimalStrings: true },
     ...discardedIn !== undefined && { discardedIn },
   };
 }
@@ -74,7 +93,7 @@ function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome {
   if (!(stream instanceof Stream)) return stream;
   const old = stream.rare?.fold;
   const settings = command.settings &&
-    settingsFor(state, command.settings, wantsNumericKeys(command, old?.settings));
+    settingsFor(state, command.settings, usualExtras(command, old?.settings));
   if (settings === undefined) {
     if (old === undefined) return refuse("fold_not_found", stream);
   } else {
@@ -108,7 +127,7 @@ function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucket">): O
   const old = folds.buckets.get(command.bucket);
   const isHome = command.version === 0;
   const settings = command.settings &&
-    settingsFor(state, command.settings, isHome && wantsNumericKeys(command, old?.settings));
+    settingsFor(state, command.settings, isHome ? usualExtras(command, old?.settings) : {});
   if (isHome) {
     const outcome = declineAtHome(state, command, settings);
     if (outcome !== undefined) return outcome;
@@ -314,9 +333,7 @@ function findFold(
 export function inheritProgress(state: GroupData, stream: Stream, source: Stream): void {
   const stored = source.rare?.folded?.stored;
   const fold = state.folds.of(stream)?.settings, other = state.folds.of(source)?.settings;
-  const isAlike = fold?.fold === other?.fold && fold?.trims === other?.trims &&
-    fold?.numericKeys === other?.numericKeys;
-  if (stored !== undefined && stored.position <= stream.tail && isAlike) {
+  if (stored !== undefined && stored.position <= stream.tail && hasSameStates(fold, other)) {
     state.cold.objects.refer(stored.number, stored.length, true);
     rareOf(stream).folded = { stored };
   }

@@ -37,6 +37,11 @@ export const foldSettings = {
    * it out, a new binding has it, and an existing one matches either way.
    */
   numericKeys: optional(flag),
+  /**
+   * Whether `totals-by-key` also counts a string that is exactly a JSON number. Since command
+   * version 24. Its default follows the same rule as that of `numericKeys`.
+   */
+  decimalStrings: optional(flag),
 };
 
 /** What a caller allows a change of a fold to do. Since command version 23. */

@@ -36,6 +36,25 @@ export const COMPACTING_FOLD = "state-protocol/compact";
 /** The built-in folds that have the setting `numericKeys`. */
 export const KEYED_FOLDS: readonly string[] = ["latest-by-key", "totals-by-key"];
 
+/** The built-in fold that has the setting `decimalStrings`. */
+export const TOTALS_FOLD = "totals-by-key";
+
+/** The settings that only some built-in folds have, as clients see them. */
+export interface ExtrasJson {
+  readonly numeric_keys?: boolean;
+  readonly decimal_strings?: boolean;
+}
+
+/** Returns those of {@linkcode ExtrasJson} that this fold has. */
+export function extrasJsonOf(
+  { fold, numericKeys = false, decimalStrings = false }: FoldSettings,
+): ExtrasJson {
+  return {
+    ...KEYED_FOLDS.includes(fold) && { numeric_keys: numericKeys },
+    ...fold === TOTALS_FOLD && { decimal_strings: decimalStrings },
+  };
+}
+
 /** A state above this size is stored less often, because the whole state is written each time. */
 const LARGE_STATE_BYTES = 1024 * 1024;
 

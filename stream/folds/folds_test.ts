@@ -52,7 +52,7 @@ Deno.test("groups only apply newer folds of a bucket, and settle them when all g
   const result = log.bindBucket(SETTINGS);
   assert.ok("ok" in result && result.ok === "folding" && !result.settled);
   const { version } = result;
-  const settings = { ...SETTINGS, numericKeys: undefined };
+  const settings = { ...SETTINGS, numericKeys: undefined, decimalStrings: undefined };
   assert.deepEqual(log.state.folds.unsettled(), [{ bucket: "demo", version, settings }]);
   assert.equal(brief(log.bindBucket(TRIMMING, version)), "the same");
   assert.equal(log.state.folds.buckets.get("demo")?.settings?.trims, false);

@@ -1,4 +1,4 @@
-/** The rules of command version 23: replacing a fold, discarding its state, and numeric keys. */
+/** Replacing a fold, discarding its state, and the settings that only new bindings have. */
 
 import assert from "node:assert/strict";
 import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
@@ -257,13 +257,37 @@ Deno.test("the state of an unused stream replaces no message, and lets a limit d
   assert.deepEqual([log.stream.rare?.earliest, log.state.folds.unused.size], [14, 0]);
 });
 
-Deno.test("only commands with new effects need the new command version", () => {
-  const fold = { type: "fold", key: KEY, settings: SETTINGS, body: undefined } as const;
+Deno.test("new bindings count decimal strings, and old ones once they are replaced", () => {
+  type Change = (log: Log, settings: FoldSettings, consent: object) => ReturnType<Log["do"]>;
+  const hasThem = (log: Log) => log.state.folds.of(log.stream)?.settings.decimalStrings === true;
+  for (const change of [(log, ...rest) => log.change(...rest), changeBucket] satisfies Change[]) {
+    const log = newLog(SINCE.decimalStrings - 1);
+    change(log, TOTALS, {});
+    assert.equal(brief(change(log, TOTALS, REPLACE)), "the same");
+    log.do({ type: "use_version", version: SINCE.decimalStrings });
+    assert.deepEqual([brief(change(log, TOTALS, {})), hasThem(log)], ["the same", false]);
+    assert.equal(brief(change(log, { ...TOTALS, decimalStrings: true }, {})), "fold_exists");
+    assert.deepEqual([brief(change(log, TOTALS, REPLACE)), hasThem(log)], ["created", true]);
+    assert.equal(brief(change(log, TOTALS, {})), "the same");
+
+    const found = [TOTALS, { ...TOTALS, decimalStrings: false }, SETTINGS].map((settings) => {
+      const log = newLog(SINCE.decimalStrings);
+      change(log, settings, {});
+      return hasThem(log);
+    });
+    assert.deepEqual(found, [true, false, false]);
+  }
+  const other = newLog(SINCE.decimalStrings);
+  other.bindBucket(TOTALS, 100);
+  assert.ok(!hasThem(other), "only the home group of a bucket decides");
+});
+
+Deno.test("only a binding that asks for decimal strings needs their command version", () => {
+  const fold = { type: "fold", key: KEY, body: undefined, ...REPLACE } as const;
   const bucket = { type: "fold_bucket", bucket: "demo", version: 9, body: undefined } as const;
-  const needsIt = (command: Command) => versionFor(command) === VERSION;
-  assert.ok(!needsIt(fold) && !needsIt(bucket));
-  assert.ok(!needsIt({ ...fold, settings: { ...SETTINGS, numericKeys: false } }));
-  assert.ok(needsIt({ ...fold, settings: { ...SETTINGS, numericKeys: true } }));
-  assert.ok(needsIt({ ...fold, ...REPLACE }) && needsIt({ ...bucket, ...DISCARD }));
-  assert.ok(needsIt({ ...bucket, discardedIn: 0 }));
+  for (const command of [fold, bucket] satisfies Command[]) {
+    const needsIt = (decimalStrings: boolean | undefined) =>
+      versionFor({ ...command, settings: { ...TOTALS, decimalStrings } }) === SINCE.decimalStrings;
+    assert.deepEqual([undefined, false, true].map(needsIt), [false, false, true]);
+  }
 });

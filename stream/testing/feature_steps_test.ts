@@ -248,6 +248,7 @@ function swapOf(one: Choose) {
       ...settings,
       ...one(other, {}),
       numericKeys: one(undefined, undefined, true, false),
+      decimalStrings: one(undefined, undefined, false),
     },
     body,
     replaces: one(true, true, undefined),

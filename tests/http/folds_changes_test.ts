@@ -143,3 +143,30 @@ file.test("the state of a failed Yjs fold is still served, but not by state()", 
   ]);
   await assert.rejects(stream("a").state(), { code: "fold_failed" });
 });
+
+file.test("a binding shows whether it counts decimal strings, and a swap switches them on", async () => {
+  for (const owner of ["a", "streams"]) {
+    const { name, stream } = await newBucket(), path = `/${name}/a`;
+    const bind = async (settings: object, more = {}) => {
+      const body = JSON.stringify({ builtin: "totals-by-key", ...settings });
+      const headers = { "content-type": JSON_TYPE, ...more };
+      const { status, text } = await api.send("PUT", `/${name}/${owner}/fold`, { headers, body });
+      return [status, JSON.parse(text).decimal_strings];
+    };
+    const sum = async () => JSON.parse((await api.get(`${path}/state`)).text).tea.sum;
+    await stream("a").create();
+    await api.append(path, JSON_TYPE, '[{"key":"tea","value":30},{"key":"tea","value":"12.50"}]');
+    for (
+      const wrong of [{ decimal_strings: 1 }, { builtin: "latest-by-key", decimal_strings: true }]
+    ) {
+      assert.deepEqual(await bind(wrong), [400, undefined]);
+    }
+    assert.deepEqual(await bind({ decimal_strings: false }), [201, false]);
+    assert.deepEqual([await bind({}), await sum()], [[200, false], 30]);
+    assert.deepEqual([await bind({}, { "stream-replace": "true" }), await sum()], [
+      [201, true],
+      42.5,
+    ]);
+    assert.equal(JSON.parse((await api.get(`${path}/fold`)).text).decimal_strings, true);
+  }
+});

@@ -39,6 +39,7 @@ export const FOLD_STATUS = named(
     trim: flag("Whether the stored state replaces its messages."),
     compact: optional(flag("Whether readers from the beginning get the current rows.")),
     numeric_keys: optional(flag("Whether a fold by key also takes numbers as keys.")),
+    decimal_strings: optional(flag("Whether `totals-by-key` also counts numbers in strings.")),
     state: nullable(
       choice(
         ["ok", "behind", "failed", "unused"],

@@ -11,7 +11,7 @@ import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import { unless } from "./caller.ts";
 import type { History, Settings } from "./history.ts";
-import { CHECKSUM, POISON, ROWS, withNumericKeys } from "./kinds.ts";
+import { CHECKSUM, POISON, ROWS, withDecimalStrings, withNumericKeys } from "./kinds.ts";
 import { withoutLimits } from "./limits.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 import { publish } from "./snapshots.ts";
@@ -30,6 +30,7 @@ export function folds(scene: Scene): Trait {
   const { random } = scene;
   const ofBucket = () => scene.owner.ursula.bucket(BUCKET).fold;
   scene.kind = withNumericKeys(scene.kind);
+  if (!scene.world.wasOlder) scene.kind = withDecimalStrings(scene.kind);
 
   async function bind(target: Settings, fold: Fold, replace = rebuilds): Promise<void> {
     const { isSettled } = target.owner;

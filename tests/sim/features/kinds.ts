@@ -57,7 +57,7 @@ const TOTALS: Kind = {
   stateOf: (pairs) =>
     Object.fromEntries(
       Map.groupBy(pairs as Pair[], ({ key }) => key).entries().map(([key, group]) => {
-        const values = group.map(({ value }) => value ?? 0);
+        const values = group.map(({ value }) => Number(value));
         const [min, max] = [Math.min(...values), Math.max(...values)];
         return [key, {
           sum: values.reduce((sum, one) => sum + one),
@@ -92,6 +92,16 @@ export function withNumericKeys(kind: Kind): Kind {
   const message = (number: number) => {
     const { key, value } = kind.message(number) as Pair, id = Number(key.slice(1));
     return { key: id % 2 === 0 ? key : id, value };
+  };
+  return { ...kind, message };
+}
+
+/** Returns `totals-by-key` with some amounts as strings. Other kinds stay as they are. */
+export function withDecimalStrings(kind: Kind): Kind {
+  if (kind.fold !== TOTALS.fold) return kind;
+  const message = (number: number) => {
+    const pair = kind.message(number) as Pair;
+    return number % 2 === 0 ? pair : { ...pair, value: `${pair.value}.50` };
   };
   return { ...kind, message };
 }
