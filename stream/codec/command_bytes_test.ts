@@ -463,6 +463,28 @@ const entries: [name: string, command: Command, payload: string][] = [
       mayDelete: true,
     },
   }, "002a8f0102fb4279aa4b6457b0006664656d6f2f61f60000f60000f6f6f6f6861a000927c001616b00617301"],
+  ["close that delivers", {
+    type: "append",
+    key: "demo/a",
+    closed: true,
+    due: { dateMs: 5, jump: { afterMs: 6, toMs: 7, afterIndex: 8 } },
+  }, "0027930102fb4279aa4b6457b0006664656d6f2f61f60100f60000f6f6f6f6f6f6f6f6820583060708"],
+  [
+    "fold with decimal strings",
+    {
+      type: "fold",
+      key: "demo/a",
+      settings: {
+        fold: "totals-by-key",
+        contentType: "a/b",
+        takes: "json",
+        storeEvery: 9,
+        trims: false,
+        decimalStrings: true,
+      },
+    },
+    "003186011822fb4279aa4b6457b0006664656d6f2f61f6876d746f74616c732d62792d6b657963612f62646a736f6e0900f601",
+  ],
   [
     "deliver",
     { type: "deliver", messages: [{ atMs: 5, index: 7 }, { atMs: 6, index: 2 }] },
