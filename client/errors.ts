@@ -17,7 +17,10 @@ export type ClientErrorCode =
   | "key_reused"
   /** Retention has deleted the next messages of a loop that has no `onGap`. */
   | "messages_skipped"
-  /** A worker's output has the results of another subscription for the same events. */
+  /**
+   * A worker's output has the results of another subscription for the same events, or the stream for
+   * `write()` has other messages.
+   */
   | "output_in_use"
   /** Somebody else has stopped this response of the durable `fetch`, so it is incomplete. */
   | "response_stopped"

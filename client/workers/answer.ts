@@ -11,6 +11,7 @@ import type { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { type CreateOptions, creationOf } from "../resources/stream_settings.ts";
 import { abort, reasonOf, throwIfAborted } from "../runtime.ts";
+import { isOutage } from "../token_errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { ServerRequest } from "../transport/request.ts";
@@ -29,14 +30,15 @@ const ID_LENGTH_MAX = 256;
 /** Responses can get lost. But if a proxy drops `Stream-Replace`, no try replaces the stream. */
 const TRIES_MAX = 5;
 
-/** The errors of a write that lacks room or a permission. Another call of the handler wouldn't help. */
-const REFUSALS = ["bucket_full", "memory_full", "forbidden"] as const;
+/** The errors with which another call of the handler wouldn't help. */
+const REFUSALS = ["bucket_full", "memory_full", "forbidden", "output_in_use"] as const;
 
-/** A request of `write()` that had no room, or no permission. */
+/** A request of `write()` that had no room or no permission, or whose stream was in use. */
 export interface RefusedWrite {
   readonly stream: StreamRef;
   /** The length of the append, or the settings if the stream couldn't be created. */
   readonly request: number | CreateOptions;
+  readonly isInUse: boolean;
   /** The answers that its handler has left unfinished. */
   readonly unfinished: ReadonlyMap<string, Unfinished>;
 }
@@ -83,17 +85,19 @@ export class Answers {
     this.#unfinished.delete(keyOf(stream));
   }
 
-  /** Tries whether a write would be accepted now. @throws {UrsulaError} if it wouldn't */
+  /** Tries whether a write would be accepted now. @throws if it wouldn't, or in an outage */
   async checkAgain(
-    { stream, request, unfinished }: RefusedWrite,
+    { stream, request, isInUse, unfinished }: RefusedWrite,
     signal: AbortSignal,
   ): Promise<void> {
     for (const [key, answer] of unfinished) this.#unfinished.set(key, answer);
     const probe = typeof request === "number"
       ? probeWrite(stream, request, signal)
+      : isInUse
+      ? this.#check(stream, { ...request, signal })
       : this.#create(stream, { ...request, signal });
     await probe.catch((reason) => {
-      if (hasCode(reason, ...REFUSALS)) throw reason;
+      if (hasCode(reason, ...REFUSALS) || isOutage(reason)) throw reason;
     });
   }
 
@@ -110,16 +114,13 @@ export class Answers {
     await this.#job.check(signal);
     const noting = (request: () => RefusedWrite["request"]) => (reason: unknown): never => {
       if (hasCode(reason, ...REFUSALS)) {
-        this.refused = { stream, request: request(), unfinished: this.#unfinished };
+        const isInUse = hasCode(reason, "output_in_use");
+        this.refused = { stream, request: request(), isInUse, unfinished: this.#unfinished };
       }
       throw reason;
     };
     const created = await this.#create(stream, options)
-      .catch(noting(() => ({ ...options, signal: undefined })))
-      .catch((reason) => {
-        if (!hasCode(reason, "stream_closed")) throw reason;
-        checkClosed(stream, reason, this.#answered);
-      });
+      .catch(noting(() => ({ ...options, signal: undefined })));
     // A closed answer is complete, or a reader has stopped it.
     if (!created) return;
     const { incarnation, contentType } = created;
@@ -140,10 +141,26 @@ export class Answers {
     await queue.close(signal);
   }
 
+  /** Returns undefined if the answer is closed already. */
   async #create(
     stream: StreamRef,
     options: CreateOptions,
-  ): Promise<{ incarnation: string; contentType: string }> {
+  ): Promise<{ incarnation: string; contentType: string } | undefined> {
+    const replacement = await this.#check(stream, options);
+    if (!replacement) return;
+    const reply = await deleting(stream, this.#begin(stream, replacement.path, replacement.request))
+      .catch((reason) => this.#acceptClosed(stream, reason));
+    if (!reply) return;
+    const { incarnation = "", contentType } = reply;
+    this.#unfinished.set(keyOf(stream), { stream, incarnation });
+    return { incarnation, contentType };
+  }
+
+  /** Changes nothing. Returns the request that replaces the stream, unless the answer is closed. */
+  async #check(
+    stream: StreamRef,
+    options: CreateOptions,
+  ): Promise<{ path: string; request: ServerRequest } | undefined> {
     const { path, request: creation } = creationOf(stream, options);
     const headers = {
       ...creation.headers,
@@ -151,13 +168,18 @@ export class Answers {
       "stream-seq": this.#answered.mark,
     };
     const request = { ...creation, headers };
-    await checkReplaceable(stream, request, this.#producerId(stream.connection), this.#answered);
-    const { incarnation = "", contentType } = await deleting(
-      stream,
-      this.#begin(stream, path, request),
-    );
-    this.#unfinished.set(keyOf(stream), { stream, incarnation });
-    return { incarnation, contentType };
+    try {
+      await checkReplaceable(stream, request, this.#producerId(stream.connection), this.#answered);
+      return { path, request };
+    } catch (reason) {
+      return this.#acceptClosed(stream, reason);
+    }
+  }
+
+  /** Throws unless the error says that this job's answer is closed. */
+  #acceptClosed(stream: StreamRef, reason: unknown): undefined {
+    if (!hasCode(reason, "stream_closed")) throw reason;
+    checkClosed(stream, reason, this.#answered);
   }
 
   #begin(stream: StreamRef, path: string, request: ServerRequest): Promise<Reply> {

@@ -4,11 +4,10 @@
  * @module
  */
 
-import { hasCode, type UrsulaError } from "../errors.ts";
+import { hasCode, UrsulaError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { ServerRequest } from "../transport/request.ts";
 import { producerHeaders } from "../writing/producer.ts";
-import { GiveUp } from "./decisions.ts";
 import { isEventId } from "./event_id.ts";
 import { ERA_BYTES } from "./lineage.ts";
 
@@ -21,15 +20,13 @@ export interface Answered {
   readonly mark: string | undefined;
 }
 
-const ADVICE = "give each answer its own stream, and keep it empty until write()";
-
 /**
  * Checks that a replacement would erase nothing but a partial answer or the job's own input. It needs
  * no permission to read: the server refuses this replacement in any case, and its reason says whether
  * the stream knows the producer.
  *
  * @param request the replacement, without a producer
- * @throws {GiveUp} if the stream has other messages; {@linkcode UrsulaError} `stream_closed`
+ * @throws {UrsulaError} `output_in_use` if the stream has other messages, or `stream_closed`
  */
 export async function checkReplaceable(
   { connection, paths, name }: StreamRef,
@@ -46,11 +43,11 @@ export async function checkReplaceable(
     if (!hasCode(error, "producer_gap")) throw error;
     // A missing stream has no offset.
     if (Number(error.offset ?? 0) % ERA_BYTES === 0 || error.incarnation === input) return;
-    throw new GiveUp(`write() would erase the messages of ${name}: ${ADVICE}`);
+    throw inUseError(`write() would erase the messages of ${name}`);
   }
 }
 
-/** @throws {GiveUp} if the stream of this `stream_closed` is the answer to another event */
+/** @throws {UrsulaError} `output_in_use` if the stream of this `stream_closed` answers another event */
 export function checkClosed(
   { name }: StreamRef,
   { seq = "", incarnation }: UrsulaError,
@@ -58,5 +55,11 @@ export function checkClosed(
 ): void {
   // If an answer has replaced its question, its own messages come back as events.
   if (!isEventId(seq) || ids.includes(seq) || incarnation === input) return;
-  throw new GiveUp(`${name} has the answer to the event ${seq} already: ${ADVICE}`);
+  throw inUseError(`${name} has the answer to the event ${seq} already`);
+}
+
+function inUseError(problem: string): UrsulaError {
+  const advice = "give each answer its own stream, and keep it empty until write(). " +
+    "To run this job, restart the worker with another stream, or delete this one";
+  return new UrsulaError("output_in_use", `${problem}: ${advice}`);
 }

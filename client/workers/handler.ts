@@ -36,8 +36,8 @@ export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
    * keeps its own client, so it can be on another server.
    * @param source the source of the output, or a function that starts it
    * @param options settings for a new stream
-   * @throws the error of the source; {@linkcode UrsulaError} `job_cancelled`; `GiveUp` if the
-   * stream has other messages, or the complete output of another event
+   * @throws the error of the source; {@linkcode UrsulaError} `job_cancelled`, or `output_in_use`
+   * if the stream has other messages, or the complete output of another event
    */
   write(
     to: Stream | string,

@@ -58,6 +58,8 @@ class Service:
     async def send_all(self, events: AsyncEvents[Any]) -> object:
         for id, message in zip(events.ids, events.messages, strict=True):
             await self._post(id, message, events.attempt)
+            if self.command.get("writes"):
+                await done(events.write(f"{self.command['output']}-{message}", [message]))
         return events.messages
 
     async def _post(self, id: str, message: object, attempt: int) -> None:

@@ -8,6 +8,8 @@ import assert from "node:assert/strict";
 import { eventually } from "../http/expect.ts";
 import type { Call } from "./call.ts";
 import { POLL_MS, WAIT_MS_MAX } from "./call.ts";
+import { pass } from "./faults.ts";
+import { containing } from "./network.ts";
 import type { HandlerSettings, SubscriptionSettings } from "./protocol.ts";
 import type { Context } from "./scenario.ts";
 import { JSON_TYPE, OFFSET_ZERO } from "./server.ts";
@@ -70,6 +72,32 @@ export function createWebhookJobs(
   });
   const created = createJobs(context, messages, { type, webhook });
   return created;
+}
+
+/** Each creates the jobs, and has a worker run them. */
+export const DELIVERIES: Record<string, typeof createWebhookJobs> = {
+  async "a worker"(context, jobs, service, settings) {
+    const ids = await createJobs(context, jobs);
+    startWorker(context, service, settings);
+    return ids;
+  },
+  "a webhook": createWebhookJobs,
+};
+
+/** Waits until an event has failed with an error, and once more after that. */
+export async function failsTwice(
+  { server, network, bucket }: Context,
+  error: RegExp,
+): Promise<void> {
+  await eventually(
+    async () => {
+      return error.test((await server.subscription(bucket)).last_error ?? "");
+    },
+    `an attempt fails with ${error}`,
+    WAIT_MS_MAX,
+  );
+  const failure = await network.inject(containing('"failed"'), pass, 1).fired();
+  assert.match(`${failure.body}`, error);
 }
 
 /** Waits until all events are acknowledged, so that no side effect can follow. */

@@ -93,7 +93,10 @@ export interface HandlerSettings {
   readonly jsonText?: boolean;
   readonly concurrency?: number;
   readonly output?: string;
-  /** For `consume()`: the handler passes its message to `write()`, instead of returning it. */
+  /**
+   * The handler passes its message to `write()`, instead of returning it. With `batches`, it does so
+   * after each request to the service, and each message goes to its own stream, `OUTPUT-MESSAGE`.
+   */
   readonly writes?: boolean;
   /** For `consume()`: the handler returns its message as UTF-8 bytes. */
   readonly returnsBytes?: boolean;

@@ -5,14 +5,16 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._connection import Fields
-from ._decisions import GiveUp
 from ._errors import UrsulaError
 from ._event_page import EventPage
 from ._reader import RECOVERY_STEP
 from ._stream import AsyncStream, StreamSettings
 
 EVENT_ID = re.compile(r"[0-9a-f]{8}(\.[0-9a-z]+){3}")
-ADVICE = "give each answer its own stream, and keep it empty until write()"
+ADVICE = (
+    "give each answer its own stream, and keep it empty until write(). "
+    "To run this job, restart the worker with another stream, or delete this one"
+)
 
 
 @dataclass(slots=True)
@@ -37,7 +39,7 @@ async def check_replaceable(
     says whether the stream knows the producer.
 
     Raises:
-        GiveUp: The stream has other messages.
+        UrsulaError: `output_in_use` if the stream has other messages.
         StreamClosedError: It is closed.
     """
     try:
@@ -51,14 +53,17 @@ async def check_replaceable(
         # A missing stream has no offset.
         is_empty = int(error.offset or 0) % RECOVERY_STEP == 0
         if not is_empty and error.incarnation != answered.events.incarnation:
-            raise GiveUp(f"write() would erase the messages of {stream.name}: {ADVICE}") from None
+            raise _in_use(f"write() would erase the messages of {stream.name}") from None
 
 
 def check_closed(stream: AsyncStream[Any], error: UrsulaError, answered: Answered) -> None:
-    """Raises `GiveUp` if the stream of this `stream_closed` is the answer to another event."""
+    """Raises `output_in_use` if the stream of this `stream_closed` answers another event."""
     mark = error.seq or ""
     # If an answer has replaced its question, its own messages come back as events.
     is_own = mark in answered.events.ids or error.incarnation == answered.events.incarnation
     if EVENT_ID.fullmatch(mark) and not is_own:
-        problem = f"{stream.name} has the answer to the event {mark} already"
-        raise GiveUp(f"{problem}: {ADVICE}") from None
+        raise _in_use(f"{stream.name} has the answer to the event {mark} already") from None
+
+
+def _in_use(problem: str) -> UrsulaError:
+    return UrsulaError("output_in_use", f"{problem}: {ADVICE}")

@@ -8,7 +8,7 @@ from typing import Any
 from ._answer_target import Answered, check_closed, check_replaceable
 from ._cancellation import Cancellation
 from ._connection import Connection, Fields
-from ._errors import StreamClosedError, UrsulaError
+from ._errors import StreamClosedError, UrsulaError, has_waited_for_token
 from ._http import Response
 from ._lease import Lease
 from ._output import Named, Resolve, cluster_of, delete_incarnation, probe_append
@@ -19,8 +19,8 @@ from ._writer import AsyncWriter
 PRODUCER_ID_MAX = 256
 REPLACEMENTS_MAX = 5
 """Responses can get lost. But if a proxy drops `Stream-Replace`, no try replaces the stream."""
-REFUSALS = ("bucket_full", "memory_full", "forbidden")
-"""The errors of a write that lacks room or a permission. Another call wouldn't help."""
+REFUSALS = ("bucket_full", "memory_full", "forbidden", "output_in_use")
+"""The errors with which another call of the handler wouldn't help."""
 
 type _Key = tuple[Connection, str]
 type _Unfinished = tuple[AsyncStream[Any], str | None]
@@ -28,13 +28,14 @@ type _Unfinished = tuple[AsyncStream[Any], str | None]
 
 @dataclass(frozen=True)
 class RefusedWrite:
-    """A request of `write()` that had no room, or no permission."""
+    """A request of `write()` that had no room or no permission, or whose stream was in use."""
 
     stream: AsyncStream[Any]
     request: int | StreamSettings
     """The length of the append, or the settings if the stream couldn't be created."""
     unfinished: Mapping[_Key, _Unfinished]
     """The answers that its handler has left unfinished."""
+    is_in_use: bool = False
 
 
 class Answers:
@@ -75,7 +76,8 @@ class Answers:
             if writer and _is_refusal(writer._series.error):
                 self.refused = RefusedWrite(stream, writer._series.last_size, self._unfinished)
             elif not writer and _is_refusal(error):
-                self.refused = RefusedWrite(stream, settings, self._unfinished)
+                is_in_use = isinstance(error, UrsulaError) and error.code == "output_in_use"
+                self.refused = RefusedWrite(stream, settings, self._unfinished, is_in_use)
             if not (is_own and isinstance(error, StreamClosedError)):
                 await self._after_failure(beginning, error)
                 raise
@@ -84,7 +86,7 @@ class Answers:
         self._unfinished.pop(_key_of(stream), None)
 
     async def check_again(self, refused: RefusedWrite) -> None:
-        """Tries whether a write would be accepted now, and raises its error otherwise."""
+        """Tries whether a write would be accepted now, and raises its refusal or an outage."""
         self._unfinished.update(refused.unfinished)
         stream, own = refused.stream, self._cancellation.connection
         # The client of an earlier webhook can be closed by now.
@@ -95,9 +97,10 @@ class Answers:
             if isinstance(refused.request, int):
                 await _probe_write(stream, refused.request)
             else:
-                await self._begin(stream, refused.request)
+                await self._begin(stream, refused.request, only_checks=refused.is_in_use)
         except Exception as error:
-            if _is_refusal(error):
+            is_transient = isinstance(error, UrsulaError) and error.is_transient
+            if _is_refusal(error) or is_transient or has_waited_for_token(error):
                 raise
 
     async def discard(self) -> None:
@@ -118,7 +121,9 @@ class Answers:
                 await beginning
                 await self.discard()
 
-    async def _begin(self, stream: AsyncStream[Any], settings: StreamSettings) -> Response:
+    async def _begin(
+        self, stream: AsyncStream[Any], settings: StreamSettings, *, only_checks: bool = False
+    ) -> Response:
         """Empties the stream if it may, and locks out workers with earlier leases."""
         # Generations only compare within one subscription of one cluster.
         producer = self._lease.path
@@ -131,6 +136,8 @@ class Answers:
         }
         try:
             await check_replaceable(stream, settings, headers, self._answered)
+            if only_checks:
+                return Response(204, headers={})
             return await self._replace(stream, settings, headers)
         except StreamClosedError as error:
             check_closed(stream, error, self._answered)

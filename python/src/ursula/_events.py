@@ -67,7 +67,8 @@ class AsyncAnswering:
         readers.
 
         Raises:
-            GiveUp: The stream has other messages, or the complete output of another event.
+            UrsulaError: `output_in_use` if the stream has other messages, or the complete output
+                of another event.
         """
         check_source(source)
         async with self.writer(to, **settings) as writer:

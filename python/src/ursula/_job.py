@@ -242,8 +242,11 @@ class Job:
                     await clean_up(self._complete(output, events, call.result), LAST_STORE)
                 raise
         except Exception as error:
-            if is_of_handler and self._answers and self._answers.refused:
-                unstored.keep(self._key, self._answers.refused)
+            refused = self._answers.refused if is_of_handler and self._answers else None
+            # The events of a batch come again singly, and that stream must only hold up its own.
+            is_split = self._pending.attempt is not None and len(events.messages) > 1
+            if refused and not (refused.is_in_use and is_split):
+                unstored.keep(self._key, refused)
             self._fail(events, error, is_of_handler)
             return False
 

@@ -48,7 +48,7 @@ export async function runJobCommand(
     const request = new Request(service, { method: "POST", headers, body });
     const wake = await client.webhook(request, { subscription: command.only as string });
     await (batches
-      ? wake.process((events) => sendAll(service, events), optionsOf(command))
+      ? wake.process((events) => sendAll(command, events), optionsOf(command))
       : wake.consume((event) => handle(command, event), optionsOf(command)));
     return wake.subscription;
   }
@@ -82,7 +82,7 @@ export async function runJobCommand(
       return (await subscription.info({ signal }))?.lost;
     case "consume":
       return command.batches
-        ? subscription.work((events) => sendAll(command.service, events), optionsOf(command))
+        ? subscription.work((events) => sendAll(command, events), optionsOf(command))
         : subscription.consume((event) => handle(command, event), optionsOf(command));
   }
 }
@@ -100,11 +100,15 @@ async function handle(
 }
 
 async function sendAll(
-  service: string,
-  { ids, messages, attempt, signal }: Events,
+  { service, output, writes }: HandlerSettings,
+  { ids, messages, attempt, signal, write }: Events,
 ): Promise<readonly unknown[]> {
   for (const [at, id] of ids.entries()) {
     await send(service, { id, message: messages[at], attempt, signal });
+    if (!writes) continue;
+    await write(`${output}-${messages[at]}`, async function* () {
+      yield messages[at];
+    });
   }
   return messages;
 }

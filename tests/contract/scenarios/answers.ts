@@ -1,8 +1,10 @@
 /** `write()` neither drops a job nor erases a stream. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import { refuse } from "../faults.ts";
-import { allDone, createJobs, startWorker } from "../jobs.ts";
+import { allDone, createJobs, DELIVERIES, failsTwice, hasReported, startWorker } from "../jobs.ts";
 import { containing, type Match } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { failure, Mailer } from "../services.ts";
@@ -14,7 +16,7 @@ function ask(context: Context, jobs: readonly string[]): Promise<string[]> {
   const looks: Match = ({ method, path }) =>
     ["GET", "HEAD"].includes(method) && path.endsWith(outputOf(context));
   context.network.inject(looks, refuse(403, "forbidden")).isOptional = true;
-  return createJobs(context, jobs, { deadLetterStream: `${context.bucket}/dead` });
+  return createJobs(context, jobs, { deadLetterStream: `${context.bucket}/dead`, maxAttempts: 2 });
 }
 
 /** Has `consume()` write each message to the output. Returns the messages of the dead letters. */
@@ -67,9 +69,87 @@ const ENDED: Record<string, Preparation> = {
   "has a seq that is no mark": closedWith(["done"], () => "stopped"),
 };
 
+/** The next event can't have these streams. */
+const IN_USE: Record<string, (context: Context, output: string) => Promise<unknown>> = {
+  "other messages": ({ server }, output) => server.create(output, ["queued"]),
+  "another event's answer": (context, output) =>
+    closedWith(["done"], () => "0123abcd.1.1.0")(context, output, ""),
+};
+const REMEDY = /give each answer its own stream/;
+
 const SCENARIOS: Scenario[] = [
+  ...forEach(DELIVERIES, (who, deliver) =>
+    forEach(IN_USE, (what, prepare) => ({
+      name: `${who} keeps a job open, and doesn't repeat it, while write() finds ${what}`,
+      async run(context) {
+        const { server, resources } = context, output = outputOf(context);
+        const mailer = new Mailer(resources);
+        await prepare(context, output);
+        const [id] = await deliver(context, ["first"], mailer, { output, writes: true });
+        await failsTwice(context, REMEDY);
+        assert.deepEqual(mailer.effects, ["first"]);
+        await server.delete(output);
+        await allDone(context);
+        assert.deepEqual(mailer.effects, ["first", "first"]);
+        assert.deepEqual(await stateOf(context), { messages: ["first"], seq: id, isClosed: true });
+      },
+    }))),
+  {
+    name: "an outage doesn't count as the end of a refusal of write()",
+    settings: { retryMs: 0 },
+    async run(context) {
+      const { server, network, resources } = context, output = outputOf(context);
+      const mailer = new Mailer(resources);
+      await server.create(output, ["queued"]);
+      await createJobs(context, ["first"]);
+      const worker = startWorker(context, mailer, { output, writes: true });
+      await worker.runsUntil("it reports the refusal", () => hasReported(worker, "output_in_use"));
+      const checks: Match = ({ method, path }) => method === "PUT" && path.endsWith(output);
+      await network.inject(checks, refuse(503, "not_leader"), 1).fired();
+      await failsTwice(context, REMEDY);
+      assert.deepEqual(mailer.effects, ["first"]);
+    },
+  },
+  {
+    name: "the retry of a dead letter that write() has refused runs its job",
+    async run(context) {
+      const { client, server, bucket: subscription } = context, output = outputOf(context);
+      await server.create(output, ["queued"]);
+      await ask(context, ["first"]);
+      const mailer = new Mailer(context.resources);
+      assert.deepEqual(await answer(context, mailer), ["first"]);
+      await server.delete(output);
+      // The check before the handler's call must not create the answer.
+      let existed: boolean | undefined;
+      mailer.inject("first", async (apply) => {
+        existed = await server.isClosed(output).then(() => true, () => false);
+        return apply();
+      });
+      assert.equal(await client.run({ op: "retry", subscription }), 1);
+      await eventually(
+        () => server.isClosed(output).catch(() => false),
+        "the answer is complete",
+        WAIT_MS_MAX,
+      );
+      assert.deepEqual([existed, await server.messages(output)], [false, ["first"]]);
+    },
+  },
+  {
+    name: "a stream that write() refuses only fails its own event of a batch",
+    async run(context) {
+      const { client, server, bucket: subscription } = context, output = outputOf(context);
+      await server.create(`${output}-second`, ["queued"]);
+      await ask(context, ["first", "second", "third"]);
+      const mailer = new Mailer(context.resources);
+      await allDone(context, startWorker(context, mailer, { output, writes: true, batches: true }));
+      const letters = await client.run({ op: "failed", subscription }) as { message: unknown }[];
+      assert.deepEqual(letters.map(({ message }) => message), ["second"]);
+      assert.deepEqual(mailer.effects, ["first", "second", "first", "second", "third"]);
+      assert.deepEqual(await server.messages(`${output}-third`), ["third"]);
+    },
+  },
   ...forEach(REPLACED, (what, prepare) => ({
-    name: `write() marks its answer in ${what}, and gives up the next event`,
+    name: `write() marks its answer in ${what}, and refuses it for the next event`,
     async run(context) {
       const [id = ""] = await ask(context, ["first", "second"]);
       await prepare(context, outputOf(context), id);
@@ -78,7 +158,7 @@ const SCENARIOS: Scenario[] = [
     },
   })),
   ...forEach(KEPT, (what, prepare) => ({
-    name: `write() gives up in any attempt, and doesn't touch ${what}`,
+    name: `write() fails in any attempt, and doesn't touch ${what}`,
     async run(context) {
       const { server, resources } = context, output = outputOf(context);
       const [id = ""] = await ask(context, ["first", "second"]), mailer = new Mailer(resources);

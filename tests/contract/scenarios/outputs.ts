@@ -3,46 +3,23 @@
 import assert from "node:assert/strict";
 import { eventually } from "../../http/expect.ts";
 import { WAIT_MS_MAX } from "../call.ts";
-import { pass, refuse } from "../faults.ts";
+import { refuse } from "../faults.ts";
 import {
   allDone,
   createJobs,
-  createWebhookJobs,
+  DELIVERIES,
+  failsTwice,
   hasReported,
   startWorker,
   subscribe,
 } from "../jobs.ts";
-import { containing, type Match } from "../network.ts";
-import type { HandlerSettings } from "../protocol.ts";
+import type { Match } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
 import { Mailer, rejection } from "../services.ts";
 
 const JOBS = ["first", "second", "third"];
 const METHODS = { "consume()": {}, "work()": { batches: true } };
-/** Each creates the jobs, and has a worker run them. */
-const DELIVERIES = {
-  "a worker": async (context: Context, jobs: string[], mailer: Mailer, settings: Settings) => {
-    await createJobs(context, jobs);
-    startWorker(context, mailer, settings);
-  },
-  "a webhook": createWebhookJobs,
-};
-
-type Settings = Partial<HandlerSettings>;
-
-/** Waits until an event has failed with an error, and once more after that. */
-async function failsTwice({ server, network, bucket }: Context, error: RegExp): Promise<void> {
-  await eventually(
-    async () => {
-      return error.test((await server.subscription(bucket)).last_error ?? "");
-    },
-    `an attempt fails with ${error}`,
-    WAIT_MS_MAX,
-  );
-  const failure = await network.inject(containing('"failed"'), pass, 1).fired();
-  assert.match(`${failure.body}`, error);
-}
 
 /** The path of a stream in a folder. */
 const pathOf = (name: string) => `v1/stream/${name}`;
