@@ -30,6 +30,10 @@ export interface Saved extends Pick<Entry, "change" | "body"> {
    * in a tab, and provisional in a {@linkcode LastingStore}.
    */
   readonly owner?: string | undefined;
+  /** In a tab, instead of an `owner`: the only user in whose name it may be sent after a reload. */
+  readonly lastUser?: string | undefined;
+  /** Its owner may not be its author, so only `retry()` sends it. */
+  readonly isHeld?: boolean | undefined;
   readonly isIncomplete?: boolean | undefined;
   /** The bodies, as JSON, with which the question of this id was sent. */
   readonly bodies?: readonly string[] | undefined;

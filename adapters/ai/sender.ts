@@ -21,7 +21,11 @@ const TOKEN_MS_MAX = 3_000;
  * @param sessionId stands for the tab outside of a browser
  */
 export async function senderOf({ token }: Access, sessionId: string): Promise<string> {
-  const value = await currentToken(token);
+  return senderWith(await currentToken(token), sessionId);
+}
+
+/** Like {@linkcode senderOf}, for a result of {@linkcode currentToken}. */
+export function senderWith(value: string | undefined, sessionId: string): string {
   // The user is unknown, so this request gets an id that no other has.
   if (value === undefined) return `request-${generateId()}`;
   // Chats store these ids with their queued questions, so they must not change.
@@ -31,7 +35,7 @@ export async function senderOf({ token }: Access, sessionId: string): Promise<st
 }
 
 /** Returns undefined if the token function fails or hangs. */
-async function currentToken(token: Access["token"]): Promise<string | undefined> {
+export async function currentToken(token: Access["token"]): Promise<string | undefined> {
   if (typeof token !== "function") return token ?? "";
   const done = new AbortController();
   const late = pause(TOKEN_MS_MAX, done.signal).then(() => undefined);
