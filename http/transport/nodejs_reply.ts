@@ -8,6 +8,7 @@ import { Buffer } from "node:buffer";
 import type { ServerResponse } from "node:http";
 import type { Http2ServerResponse } from "node:http2";
 import { setImmediate } from "node:timers";
+import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Reply } from "../reply.ts";
 import { type DirectWrite, directWriters } from "./direct_writes.ts";
 import { written } from "./piece_pool.ts";
@@ -16,6 +17,8 @@ import { type Arrival, DRAIN_MS_MAX, STALL_MS } from "./stalled_clients.ts";
 
 /** How long a client can continue to send a body that was refused. */
 const REFUSED_MS = 30_000;
+/** How often to check whether the response to an unfinished upload is sent. */
+const SENT_BACKOFF: Backoff = { minMs: 1, maxMs: 500 };
 
 const CRLF = Buffer.from("\r\n");
 
@@ -137,8 +140,8 @@ function finish(to: ServerResponse, bytes?: Uint8Array): void {
     // The end of a streamed body may wait behind a full send buffer, whose progress Node can't see.
     const timeoutMs = bytes === undefined ? DRAIN_MS_MAX : STALL_MS;
     if (!to.writableFinished) to.setTimeout(timeoutMs, () => to.destroy());
-    // Close the HTTP/2 stream, so that the client stops sending its body.
-    if (!req.complete) streamOf(to)?.close();
+    const stream = req.complete ? undefined : streamOf(to);
+    if (stream?.endAfterHeaders === false) stopUpload(stream);
     return;
   }
   // Drain the request before closing. Many clients only read the response after they have sent
@@ -151,6 +154,20 @@ function finish(to: ServerResponse, bytes?: Uint8Array): void {
     to.end();
   });
   req.resume();
+}
+
+/**
+ * Resets an HTTP/2 stream, so that the client stops sending its body. A reset drops the frames that
+ * are still queued, so it waits until the last one of the response is out. No event tells that.
+ */
+function stopUpload(stream: Http2ServerResponse["stream"]): void {
+  // Node itself resets a stream that is neither read nor paused, and doesn't wait.
+  stream.pause();
+  const check = (round: number): void => {
+    if (stream.closed || stream.state.localClose === 1) stream.destroy();
+    else setTimeout(check, backoffMs(SENT_BACKOFF, round), round + 1);
+  };
+  setImmediate(check, 1);
 }
 
 function isGone(to: ServerResponse): boolean {

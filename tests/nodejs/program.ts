@@ -57,9 +57,14 @@ async function installPackages(): Promise<string> {
 }
 
 /** Runs a script of this folder on Node. Fails with its output unless it succeeds. */
-export async function assertPassesOnNode(script: string, flags: readonly string[]): Promise<void> {
+export async function assertPassesOnNode(
+  script: string,
+  flags: readonly string[],
+  scriptArgs: readonly string[] = [],
+): Promise<void> {
   const [program = "", ...start] = await onNode();
-  const args = [...flags, ...start.map((arg) => arg.replace(/mod\.ts$/, `tests/nodejs/${script}`))];
+  const command = start.map((arg) => arg.replace(/mod\.ts$/, `tests/nodejs/${script}`));
+  const args = [...flags, ...command, ...scriptArgs];
   const { success, stdout, stderr } = await new Deno.Command(program, { args }).output();
   const output = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join("");
   assert.ok(success, output);

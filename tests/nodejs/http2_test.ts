@@ -1,0 +1,8 @@
+import { certify, makeAuthority } from "../fixtures/certificates.ts";
+import { assertPassesOnNode } from "./program.ts";
+
+Deno.test("with HTTP/2 on Node, each response is whole before a reset stops its upload", async () => {
+  const authority = await makeAuthority();
+  const plan = { tls: await certify(authority), ca: authority.pem };
+  await assertPassesOnNode("http2_check.ts", [], [JSON.stringify(plan)]);
+});
