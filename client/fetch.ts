@@ -19,6 +19,7 @@ import { DurableRequests } from "./fetch/requests.ts";
 import { type ResponseStorage, Unfinished } from "./fetch/storage.ts";
 import { readRequest } from "./runtime.ts";
 import type { ConnectOptions } from "./transport/connection.ts";
+import { withHttp1 } from "./transport/http1.ts";
 
 export { type CachedToken, cacheToken, type TokenFunction } from "./token_cache.ts";
 export type { ConnectOptions } from "./transport/connection.ts";
@@ -63,10 +64,16 @@ const REQUESTS = new WeakMap<AbortSignal, unknown>();
  */
 export function createDurableFetch(
   url: string | URL | readonly (string | URL)[],
-  { token, fetch = globalThis.fetch, storage }: DurableFetchOptions = {},
+  { token, fetch: own, storage }: DurableFetchOptions = {},
 ): typeof globalThis.fetch {
+  // The global of this moment, because the result may replace it.
+  const fetch = own ?? globalThis.fetch;
+  const toServer: typeof fetch = (url, init = {}) => fetch(url, withHttp1(init));
   const durable = new DurableRequests(
-    new ProxyClient(url, { token, fetch }),
+    new ProxyClient(url, {
+      token,
+      fetch: own ?? (typeof fetch === "function" ? toServer : undefined),
+    }),
     new Unfinished(storage),
   );
   return async (input, init) => {

@@ -30,5 +30,6 @@ export {
   throwIfAborted,
 } from "./runtime.ts";
 export { isOutage } from "./token_errors.ts";
+export { withHttp1 } from "./transport/http1.ts";
 export { Turns } from "./turns.ts";
 export { holderOf, isOtherUser, latin1HolderOf, userOf } from "./users.ts";

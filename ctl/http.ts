@@ -6,6 +6,7 @@
 
 import { joinBytes, toText } from "../client/encoding/content.ts";
 import { chunksOf } from "../client/transport/body.ts";
+import { withHttp1 } from "../client/transport/http1.ts";
 import { entriesOf, type RequestFields } from "../client/transport/request.ts";
 import { type AdminError, type ErrorCode, ERRORS, type FormationProblem } from "../protocol/mod.ts";
 import { CliError } from "./errors.ts";
@@ -101,7 +102,7 @@ export function request(
 ): Promise<Response> {
   const headers = new Headers(init.headers);
   if (token !== undefined) headers.set("authorization", `Bearer ${token}`);
-  return fetch(url, { ...init, headers, redirect: init.redirect ?? "manual" });
+  return fetch(url, withHttp1({ ...init, headers, redirect: init.redirect ?? "manual" }));
 }
 
 /**

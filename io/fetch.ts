@@ -29,10 +29,14 @@ export function fetchWithProxy(
 
 /**
  * {@linkcode fetchWithProxy} for a server. Node's own `fetch` would look up a name once for each shard,
- * which delays all other look-ups if it is slow; see `dns.ts`.
+ * which delays all other look-ups if it is slow; see `dns.ts`. Each request has a new connection
+ * with HTTP/1.1, because one that was kept may have silently died.
  */
-export function fetchFromShard(url: string, init: RequestInit): Promise<Response> {
-  return isDeno ? fetch(url, init) : follow(url, init, proxyFor(url, process.env));
+export async function fetchFromShard(url: string, init: RequestInit): Promise<Response> {
+  if (!isDeno) return await follow(url, init, proxyFor(url, process.env));
+  // The body of the response outlives its client.
+  using client = Deno.createHttpClient({ http2: false });
+  return await fetch(url, { ...init, client });
 }
 
 /**

@@ -8,6 +8,7 @@ import { after } from "../abort.ts";
 import { SetupError } from "../error_kinds.ts";
 import { streamOf } from "../runtime.ts";
 import { discard } from "./body.ts";
+import { withHttp1 } from "./http1.ts";
 
 /** A short response that needs no token. Its status doesn't matter. */
 const PROBE_PATH = "/healthz";
@@ -52,7 +53,7 @@ export class Fetcher {
   async send(url: string, init: RequestInit): Promise<Response> {
     // Browsers refuse a call of `fetch` as a method.
     const fetch = this.#fetch;
-    const response = await fetch(url, init);
+    const response = await fetch(url, this.#own ? init : withHttp1(init));
     if (typeof response?.status !== "number" || !response.headers) {
       throw new SetupError("fetch() must return a Response");
     }

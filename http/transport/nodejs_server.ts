@@ -22,6 +22,11 @@ import type { HttpServer, ServerOptions } from "./server.ts";
  * Google's does for 10 minutes, Cloudflare for 15, and Amazon's for up to 4,000 seconds.
  */
 const IDLE_MS = 75 * 60_000;
+/**
+ * What the header `Keep-Alive` says instead. Node's `fetch` keeps idle connections that long, and
+ * if they die silently, each retry takes another one.
+ */
+const ANNOUNCED_IDLE_MS = 5_000;
 /** How long the headers of a request can take to arrive. */
 const HEADERS_MS_MAX = 75_000;
 /** Maximum length of all headers of a request. */
@@ -38,7 +43,8 @@ const NEXT_REQUEST_MS = 300;
 
 const LIMITS = {
   maxHeaderSize: HEADER_BYTES_MAX,
-  keepAliveTimeout: IDLE_MS,
+  keepAliveTimeout: ANNOUNCED_IDLE_MS,
+  keepAliveTimeoutBuffer: IDLE_MS - ANNOUNCED_IDLE_MS,
   headersTimeout: HEADERS_MS_MAX,
   // Disable Node's timeout, because `BodyReader` ends requests whose bodies stop arriving.
   requestTimeout: 0,

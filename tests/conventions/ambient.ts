@@ -15,11 +15,13 @@ import { folderOf, isTestFile, lineAt, type SourceFile } from "./source.ts";
 const DENO_FILES: ReadonlySet<string> = new Set([
   "io/runtime.ts",
   "io/debug_signal.ts",
+  "io/fetch.ts",
   "io/lock.ts",
   "io/socket.ts",
   "io/connections.ts",
   "http/transport/deno_server.ts",
   "server/exit.ts",
+  "client/transport/http1.ts",
   "console/build.ts",
 ]);
 

@@ -5,8 +5,9 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { connect as connectHttp2, constants } from "node:http2";
-import { request } from "node:https";
 import { type AddressInfo, connect, type Socket } from "node:net";
+import { setTimeout } from "node:timers/promises";
+import { connect as connectTls } from "node:tls";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { deadUrl } from "../ctl/front.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
@@ -185,15 +186,23 @@ for (const [runtime, command] of Object.entries(RUNTIMES)) {
     });
 
     await test.step("with HTTP/1, headers can be long, and idle connections stay", async () => {
-      const headers = { cookie: "a".repeat(30_000), connection: "keep-alive" };
-      const sent = request(`${server.url}/healthz`, { ca, headers, agent: false }).end();
-      const [{ statusCode, headers: { "keep-alive": limit = "timeout=Infinity" } }] = await once(
-        sent,
-        "response",
-      );
-      sent.destroy();
-      assert.equal(statusCode, 200);
-      assert.ok(Number(limit.replace("timeout=", "")) > 4_000, limit);
+      await using cleanUp = new AsyncDisposableStack();
+      const { hostname: host, port } = server.address;
+      const socket = cleanUp.adopt(connectTls({ host, port, ca }), (one) => void one.destroy());
+      const ask = async () => {
+        socket.write(
+          `HEAD /healthz HTTP/1.1\r\nhost: ${host}\r\ncookie: ${"a".repeat(30_000)}\r\n\r\n`,
+        );
+        return String(await once(socket, "data"));
+      };
+      const head = await ask();
+      assert.match(head, /^HTTP\/1.1 200/);
+      // With a longer time, Node's `fetch` would retry on connections that have died meanwhile.
+      const [, seconds] = /^keep-alive: timeout=(\d+)/im.exec(head) ?? [];
+      assert.ok(seconds === undefined || Number(seconds) <= 5, head);
+      await setTimeout(seconds === undefined ? 0 : 7_000);
+      assert.ok(socket.writable, "the connection outlasts the announced time");
+      assert.match(await ask(), /^HTTP\/1.1 200/);
     });
   });
 }

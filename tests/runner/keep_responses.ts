@@ -7,6 +7,11 @@
  * @module
  */
 
+import { withHttp1 } from "../../client/transport/http1.ts";
+
+// The client's pool lasts as long as the process, so it would be a leak of the first test to use it.
+withHttp1({});
+
 const { fetch } = globalThis;
 const kept = new Set<Response>();
 
