@@ -3,7 +3,7 @@
  *
  * ```sh
  * deno run -A tests/conformance/run.ts                  # all runs, which must be successful
- * deno run -A tests/conformance/run.ts --quick          # one cluster of three
+ * deno run -A tests/conformance/run.ts --quick          # one cluster of three, and HTTPS on Node
  * deno run -A tests/conformance/run.ts --only cluster   # runs with this word in their name
  * deno run -A tests/conformance/run.ts --against URL    # one run against an existing server
  * ```
@@ -20,7 +20,9 @@ import type { ClusterNode } from "../cluster/cluster_node.ts";
 import { empty, forget, join, settled } from "../cluster/joining.ts";
 import { setVoters } from "../cluster/operator.ts";
 import { endWithSameReplicas } from "../cluster/replicas.ts";
+import { makeTlsFiles } from "../fixtures/certificates.ts";
 import { eventually } from "../http/expect.ts";
+import { onNode } from "../nodejs/program.ts";
 import { installSuite } from "./suite.ts";
 import { RoundRobin } from "./round_robin.ts";
 import { judge, merged, summary, type Verdict } from "./verdict.ts";
@@ -42,9 +44,12 @@ type Entry =
   /** The proxy in front of these six, while some are removed and added again. */
   | "nodes come and go";
 
-/** A run: the runtime of vitest, and the options of the server. */
+/** A run of the suite. */
 interface Run {
+  /** The runtime of vitest. */
   readonly runtime: Runtime;
+  /** Uses HTTPS with HTTP/2, and a single server on this runtime. Other servers run on Deno. */
+  readonly httpsOn?: Runtime;
   readonly memory: boolean;
   /** Shards of all nodes, or of each of three. */
   readonly cores: number | readonly number[];
@@ -64,6 +69,8 @@ const RUNS: readonly Run[] = [
   { runtime: "deno", memory: false, cores: 1, cold: true },
   { runtime: "deno", memory: true, cores: 2 },
   { runtime: "node", memory: false, cores: 1, cold: true, parks: true },
+  { runtime: "node", memory: true, cores: 1, httpsOn: "node", quick: true },
+  { runtime: "node", memory: false, cores: 2, httpsOn: "deno" },
   { runtime: "node", memory: false, cores: 1, entry: "follower" },
   { runtime: "node", memory: true, cores: 2, entry: "follower" },
   { runtime: "node", memory: true, cores: 1, entry: "round robin", quick: true },
@@ -99,9 +106,10 @@ const QUICK_GROUPS = 3;
 /** Maximum time until the first node leads the only group. */
 const SETTLE_MS_MAX = 30_000;
 
-function nameOf({ runtime, memory, cores, entry, cold, parks }: Run): string {
+function nameOf({ runtime, memory, cores, entry, cold, parks, httpsOn }: Run): string {
   const parts = [runtime, memory ? "memory" : "disk", `${cores} core${cores === 1 ? "" : "s"}`];
   if (entry !== undefined) parts.push(`cluster, ${entry}`);
+  if (httpsOn !== undefined) parts.push(`HTTP/2, server on ${httpsOn}`);
   if (cold) parts.push(parks ? "all parked" : "all flushed");
   return parts.join(" · ");
 }
@@ -131,10 +139,19 @@ async function conformAlone(run: Run, folder: string): Promise<Verdict> {
   // With a larger heap, the node would run in a thread that has not loaded the module.
   if (run.parks) args.push("--max-memory", "1GiB");
   const preload = ["--preload", import.meta.resolve("../fixtures/eager_parking.ts")];
-  const command = run.parks &&
+  const command = run.httpsOn === "node" ? await onNode() : run.parks &&
     [Deno.execPath(), "run", "-A", ...preload, import.meta.resolve("../../mod.ts")];
+  await using tls = run.httpsOn && await makeTlsFiles();
+  args.push(...tls?.args ?? []);
   await using server = await startServer({ memory: run.memory, args, command });
-  const report = await runSuite(folder, run.runtime, server.url, LONG_POLL_TIMEOUT_MS);
+  const report = await runSuite(
+    folder,
+    run.runtime,
+    server.url,
+    LONG_POLL_TIMEOUT_MS,
+    0,
+    tls?.trust,
+  );
   const verdict = judge(nameOf(run), report);
   if (!server.alive) verdict.problems.push("the server ended during the run");
   else if (run.parks) {

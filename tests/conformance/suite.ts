@@ -14,10 +14,19 @@ import { cached } from "../cached.ts";
  * resolve its imports there.
  */
 const SUITE = `import { runConformanceTests } from "@durable-streams/server-conformance-tests";
+import { subscribe } from "node:diagnostics_channel";
 
 const { URSULA_SUITE_URL, URSULA_SUITE_RUNTIME, URSULA_SUITE_LONG_POLL_MS } = process.env;
 const runtime = globalThis.Deno === undefined ? "node" : "deno";
 if (runtime !== URSULA_SUITE_RUNTIME) throw new Error("run by " + runtime);
+
+// With HTTPS, the point is HTTP/2, so a runtime that falls back to HTTP/1.1 must not pass.
+if (runtime === "node" && URSULA_SUITE_URL.startsWith("https:")) {
+  let protocol;
+  subscribe("undici:client:connected", ({ socket }) => protocol ??= socket.alpnProtocol);
+  await (await fetch(URSULA_SUITE_URL + "/healthz")).text();
+  if (protocol !== "h2") throw new Error("fetch() uses " + protocol);
+}
 
 runConformanceTests({
   baseUrl: URSULA_SUITE_URL,

@@ -36,6 +36,7 @@ const RUN_MS_MAX = 900_000;
  * Runs the suite in `folder` against the server at `url`.
  *
  * @param retries how often to repeat a failed test
+ * @param env further variables for vitest
  * @throws an error if there is no report
  */
 export async function runSuite(
@@ -44,6 +45,7 @@ export async function runSuite(
   url: string,
   longPollTimeoutMs: number,
   retries = 0,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<Report> {
   const reportPath = await Deno.makeTempFile({ prefix: "ursula-conformance-", suffix: ".json" });
   const args = [
@@ -61,6 +63,7 @@ export async function runSuite(
       args: runtime === "node" ? args : ["run", "-A", ...args],
       cwd: folder,
       env: {
+        ...env,
         URSULA_SUITE_URL: url,
         URSULA_SUITE_RUNTIME: runtime,
         URSULA_SUITE_LONG_POLL_MS: String(longPollTimeoutMs),

@@ -42,9 +42,13 @@ export class EventReader implements AsyncDisposable {
   }
 
   /** Sends a GET request and waits for the headers of the response. */
-  static async open(url: string, headers: Record<string, string> = {}): Promise<EventReader> {
+  static async open(
+    url: string,
+    headers: Record<string, string> = {},
+    client?: Deno.HttpClient,
+  ): Promise<EventReader> {
     const abort = new AbortController();
-    const response = await fetch(url, { headers, signal: abort.signal });
+    const response = await fetch(url, { headers, client, signal: abort.signal });
     return new EventReader(response, abort);
   }
 

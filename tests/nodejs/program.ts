@@ -52,7 +52,7 @@ async function installPackages(): Promise<string> {
       cwd: building,
     }).output();
     if (!success) throw new Error(new TextDecoder().decode(stderr));
-    await Deno.symlink(ROOT, `${building}/source`);
+    await Deno.symlink(ROOT, `${building}/source`, { type: "junction" });
   });
 }
 

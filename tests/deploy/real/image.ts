@@ -87,6 +87,10 @@ export async function testImage(folder: string): Promise<void> {
       await exec(`echo '${setup.url}' | ${ctl("append")} --create`);
       written += `${setup.url}\n`;
       assert.equal(await exec(ctl("cat")), written);
+      // Unlike ursulactl, this `fetch` uses HTTP/2 if there is TLS.
+      const head =
+        `fetch("${setup.url}/demo/urls", { method: "HEAD" }).then(({ status }) => console.log(status))`;
+      assert.equal(await exec(`NODE_EXTRA_CA_CERTS=/mnt/ca.crt node --eval '${head}'`), "200\n");
       // Manifests of earlier releases use these paths.
       await exec("/tini -s -- deploy/ursula --version && deploy/ursulactl --version");
     });
