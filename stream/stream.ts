@@ -288,7 +288,10 @@ export function factsOf(stream: Stream): StreamFacts {
     streamSeq: rare === undefined ? undefined : rare.lastStreamSeq,
     retention: retentionOf(stream),
   };
-  if (rare?.fork === undefined) return facts;
+  if (rare?.fork === undefined) {
+    const firstPosition = rare?.copy?.firstPosition;
+    return firstPosition === undefined ? facts : { ...facts, firstPosition };
+  }
   const { source: { key }, anchor } = rare.fork;
   return { ...facts, origin: { key, anchor } };
 }

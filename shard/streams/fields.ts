@@ -32,6 +32,7 @@ export const streamFacts: Field<StreamFacts> = record({
   inputRecovery: optional(text),
   retention: optional(retention),
   origin: optional(record({ key: text, anchor: uint })),
+  firstPosition: optional(uint),
 });
 
 /** What a group knows about a bucket. */

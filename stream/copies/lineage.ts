@@ -38,6 +38,11 @@ export interface CopyMetadata {
   /** Text that `ursulactl` stores here. The server doesn't interpret it. */
   readonly note: string;
   readonly lineage: readonly LineageSegment[];
+  /**
+   * Where the copy began, or where the stream that it replaced ended, whichever is lower. A reader
+   * that starts here has missed nothing. Undefined for 0, and before command version 24.
+   */
+  readonly firstPosition?: number | undefined;
 }
 
 /** The fields of a stream that are needed to tell where its messages were first appended. */

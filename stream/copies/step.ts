@@ -52,6 +52,9 @@ export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">)
   state.exportHook?.preserve(found);
   if (copy !== undefined) prepareExtension(state, found, copy);
   const from = publication || spliced ? earliestOf(found) : found.tail;
+  const firstPosition = publication && state.commandVersion >= SINCE.firstPositions
+    ? Math.min(from, publication.replaces?.tail ?? from) || undefined
+    : undefined;
   const stream = spliced
     ? splice(state, found, spliced)
     : publication
@@ -66,7 +69,7 @@ export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">)
   installWriters(state, stream, manifest);
   installScheduled(state, stream, manifest);
   if (manifest.closed) close(state, stream);
-  markCopy(state, stream, manifest);
+  markCopy(state, stream, manifest, firstPosition);
   if (!isDraft(stream.key)) {
     installCursors(state, stream, from, manifest);
     state.changes.copies.note(stream.key, state.index);
@@ -163,7 +166,12 @@ function installScheduled(
   deadlines.restore(stream);
 }
 
-function markCopy(state: GroupData, stream: Stream, manifest: Manifest): void {
+function markCopy(
+  state: GroupData,
+  stream: Stream,
+  manifest: Manifest,
+  firstPosition: number | undefined,
+): void {
   const rare = rareOf(stream), { revision, note, tail, producers, inputs, scheduled } = manifest;
   const keepsIds = state.commandVersion >= SINCE.recoveryIds;
   let end = 0;
@@ -181,5 +189,6 @@ function markCopy(state: GroupData, stream: Stream, manifest: Manifest): void {
     writtenMs,
     note,
     lineage: lineage ?? rare.copy?.lineage ?? [],
+    firstPosition: firstPosition ?? rare.copy?.firstPosition,
   };
 }

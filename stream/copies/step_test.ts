@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { appendOf } from "../../tests/fixtures/commands.ts";
 import type { Command, CommandOf } from "../commands.ts";
 import { copySlices } from "../hot/log.ts";
+import { factsOf } from "../stream.ts";
 import { extending, replacing, stepOf } from "../testing/copy_steps_test.ts";
 import { outcomeText, Script } from "../testing/script_test.ts";
 import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
@@ -147,6 +148,29 @@ Deno.test("from version 24, a draft doesn't replace a stream with another finger
     assert.equal(replaces.fingerprint, ",,,,,,,true", "logs contain this text");
     script.apply({ type: "retain", key: KEY, retention: { maxBytes: 99 } });
     assert.equal(step(DRAFT, { publish: { replaces } }, "n"), outcome);
+  }
+});
+
+Deno.test("from version 24, a copy keeps its first position, up to the end of what it replaces", async () => {
+  for (
+    const [rows, expected] of [
+      ["use 23", undefined],
+      ["use 24", 3],
+      ["use 24\nput demo/a body=abcd", 3],
+      ["use 24\nput demo/a body=ab", 2],
+      ["use 24\nput demo/a", undefined],
+    ] as const
+  ) {
+    const { script, state, step } = given(rows);
+    script.apply({ type: "begin_copy", key: DRAFT, position: 3, progress: "begun" });
+    step(DRAFT, { publish: { replaces: replacing(state, KEY) } }, "d");
+    assert.equal(step(KEY, {}, "e"), "appended tail=5");
+    await script.reload();
+    assert.equal(
+      factsOf(script.state.streams.get(KEY) ?? assert.fail()).firstPosition,
+      expected,
+      rows,
+    );
   }
 });
 

@@ -109,6 +109,7 @@ const copyMark = {
   writtenMs: number,
   note: text,
   lineage: list(segment),
+  firstPosition: since(24, optional(number)),
 } satisfies TypesOf<CopyMetadata>;
 const failure = {
   position: number,

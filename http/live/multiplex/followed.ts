@@ -48,6 +48,8 @@ export class FollowedStream implements FeedReader {
   mark: string | undefined;
   /** All data before this position was sent. Only valid while `feed` is set. */
   position = 0;
+  /** How far the client has read an earlier stream with this name, if that is known. */
+  earlierPosition = Infinity;
   feed: Feed | undefined;
   /** The last error that was sent to the reader. */
   problem: string | undefined;

@@ -406,6 +406,9 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const recreated = stream.isOther(facts.incarnation);
     stream.moveTo(feed, tail);
     const cut = typeof from === "number" && !recreated ? cutBefore(facts.gaps, from) : undefined;
+    if (recreated && typeof from === "number") {
+      stream.earlierPosition = positionAt(facts.gaps, from);
+    }
     if (recreated || from === "start") stream.moveTo(feed, 0);
     else if (from !== "now") stream.moveTo(feed, positionAt(facts.gaps, from));
     if (recreated || cut !== undefined) {
@@ -510,11 +513,12 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
    * the data begins (at `from`) after the reader's position, because messages were deleted.
    */
   #trimmed(
-    { position }: FollowedStream,
+    { position, earlierPosition }: FollowedStream,
     { facts, from }: Pick<ReadPlan, "facts" | "from">,
   ): true | undefined {
-    // What a fork lacks before its anchor are messages of its source.
-    const first = facts.origin?.anchor ?? 0;
+    // A fork or a copy can begin later than 0. That is only a gap for a client that hadn't got that
+    // far in the stream which the copy has replaced.
+    const first = facts.origin?.anchor ?? Math.min(facts.firstPosition ?? 0, earlierPosition);
     return this.#wanted.reportsTrimmed && from > (position || first) ? true : undefined;
   }
 
@@ -631,8 +635,13 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   }
 
   #retryLater(stream: FollowedStream, code: ErrorCode): void {
+    // If a copy has replaced the stream, the client's position decides whether there is a gap.
+    const needsPosition = this.#wanted.reportsTrimmed && stream.isKnown &&
+      stream.position < (stream.feed?.position ?? 0);
     stream.leave();
-    if (stream.isMatch && code === "stream_not_found") return this.#forget(stream);
+    if (stream.isMatch && code === "stream_not_found") {
+      return needsPosition ? this.#opens.add(stream) : this.#forget(stream);
+    }
     // A matched stream that starts at "now" has no position yet from which a retry could
     // resume, so end the response instead.
     if (stream.isMatch && stream.from === "now") return this.#end();
