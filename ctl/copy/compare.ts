@@ -48,7 +48,7 @@ export async function compareCopy(
   const keepsAsMuch = (["max_age", "max_bytes"] as const)
     .every((name) => (present[name] ?? EXEMPT[name]) >= (original[name] ?? EXEMPT[name]));
   const foldOf = ({ fold }: CopiedSettings): string =>
-    `${[fold?.builtin, fold?.trim, !fold?.numeric_keys]}`;
+    `${[fold?.builtin, fold?.trim, !fold?.numeric_keys, !fold?.decimal_strings]}`;
   return keepsAsMuch && foldOf(present) === foldOf(original)
     ? undefined
     : "its retention policy or its fold differ from those in the source, for example because of " +

@@ -19,9 +19,12 @@ import { CallError } from "../client.ts";
 import { hasOwnSchedule } from "./progress.ts";
 import type { Call } from "./remote.ts";
 
+type Send = (path: string, call: Call) => Promise<unknown>;
+
 /** Whether two folds compute and store the same. */
 export function isSameFold(one: FoldJson | undefined, other: FoldJson | undefined): boolean {
   return !one?.numeric_keys === !other?.numeric_keys &&
+    !one?.decimal_strings === !other?.decimal_strings &&
     (["builtin", "compact", "module", "snapshot_every", "trim"] as const)
       .every((name) => one?.[name] === other?.[name]);
 }
@@ -30,8 +33,19 @@ export function isSameFold(one: FoldJson | undefined, other: FoldJson | undefine
  * Replaces or deletes a fold in the target. Only discards the old fold's state if the change needs
  * that, as it did in the source.
  */
-export async function changeFold(
-  send: (path: string, call: Call) => Promise<unknown>,
+export function changeFold(
+  send: Send,
+  path: string,
+  fold: FoldJson | undefined,
+  module: Uint8Array | undefined,
+): Promise<void> {
+  // A source that doesn't name this setting lacks it, but the target would switch it on.
+  const usual = fold?.builtin === "totals-by-key" ? false : undefined;
+  return submit(send, path, fold && { decimal_strings: usual, ...fold }, module);
+}
+
+async function submit(
+  send: Send,
   path: string,
   fold: FoldJson | undefined,
   module: Uint8Array | undefined,
@@ -42,7 +56,12 @@ export async function changeFold(
     await send(path + query, call);
   } catch (error) {
     const { cause = error } = error as Error;
-    if (!(cause instanceof CallError) || cause.code !== "fold_state_needed") throw error;
+    const code = cause instanceof CallError ? cause.code : undefined;
+    // The last release refuses the setting `decimal_strings`, and its bindings lack it anyway.
+    if (code === "invalid_fold" && fold?.decimal_strings === false) {
+      return await submit(send, path, { ...fold, decimal_strings: undefined }, module);
+    }
+    if (code !== "fold_state_needed") throw error;
     const headers = { ...call.headers, [STREAM_DISCARD_STATE]: "true" };
     await send(path + query, { ...call, headers });
   }
@@ -58,7 +77,8 @@ function bindingOf(fold: FoldJson, module: Uint8Array | undefined): Call {
       [CONTENT_TYPE]: module ? "application/wasm" : "application/json",
       [STREAM_REPLACE]: "true",
     },
-    body: module ?? JSON.stringify({ builtin, compact, numeric_keys }),
+    body: module ??
+      JSON.stringify({ builtin, compact, numeric_keys, decimal_strings: fold.decimal_strings }),
   };
 }
 

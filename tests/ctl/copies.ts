@@ -83,7 +83,7 @@ export async function fillBucket(server: WithUrl, bucket: string): Promise<strin
     (_, n) => ({ type: "t", key: `${n}`, value: n, headers: { operation: "insert" } }),
   );
   const folds = {
-    totals: { builtin: "totals-by-key", numeric_keys: false },
+    totals: { builtin: "totals-by-key", numeric_keys: false, decimal_strings: false },
     rows: { builtin: "state-protocol", compact: true },
   };
   for (const [name, fold] of Object.entries(folds)) {
@@ -120,9 +120,10 @@ const SETTINGS = [
 export async function viewOf(server: WithUrl, path: string): Promise<object> {
   const { headers } = await must(server, "HEAD", path);
   const parts = await Array.fromAsync(readMultipart(await fetch(`${server.url}${path}/bootstrap`)));
-  const { builtin, module, snapshot_every, trim, compact, numeric_keys, of } = JSON.parse(
-    (await ask(server, "GET", `${path}/fold`)).text,
-  );
+  const { builtin, module, snapshot_every, trim, compact, numeric_keys, decimal_strings, of } = JSON
+    .parse(
+      (await ask(server, "GET", `${path}/fold`)).text,
+    );
   const { messages } = JSON.parse((await must(server, "GET", `${path}/later`)).text);
   const read = await ask(server, "GET", path);
   return {
@@ -134,6 +135,7 @@ export async function viewOf(server: WithUrl, path: string): Promise<object> {
     read: read.status === 200 ? read.text : read.status,
     fold: { builtin, hasModule: module !== undefined, snapshot_every, trim, compact, of },
     numeric_keys,
+    decimal_strings,
     state: (await ask(server, "GET", `${path}/state`)).text,
     waiting: messages.map(({ deliver_at, body }: Record<string, string>) => [deliver_at, body]),
   };

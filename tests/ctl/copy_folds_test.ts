@@ -70,6 +70,21 @@ Deno.test("copy keeps the numeric keys of a fold off, and gets the state after a
   assert.equal((await ask(to, "GET", `${PATH}/fold`)).status, 404);
 });
 
+Deno.test("copy keeps decimal strings off or on, as they are in the source", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  const stream = new Ursula(from.url).stream("shop/sales");
+  await stream.create();
+  await stream.append({ key: "tea", value: "12.50" });
+  const headers = { ...JSON_TYPE, "stream-replace": "true" };
+  for (const decimal_strings of [false, true, false]) {
+    const body = JSON.stringify({ builtin: "totals-by-key", decimal_strings });
+    await must(from, "PUT", `${PATH}/fold`, headers, body);
+    await copy(from, to);
+    assert.equal(JSON.parse(await stateOf(to)).tea?.sum, decimal_strings ? 12.5 : undefined);
+  }
+});
+
 Deno.test("a standby follows the swaps of a bucket's module, and a failback changes nothing", async () => {
   await using from = await startSmall(2);
   await using to = await startSmall(1);
