@@ -40,6 +40,8 @@ import { Changed, lostMessages, type SourceStream } from "./source.ts";
  * offset can be before the stream's snapshot.
  */
 const RETAINED_OFFSET = "stream-retained-offset";
+/** With this header, it says that a snapshot's body is only an index of data that is elsewhere. */
+const SNAPSHOT_PACKS = "stream-snapshot-packs";
 
 /**
  * Opens a stream. Returns undefined if the server reports that it doesn't exist.
@@ -69,11 +71,17 @@ export async function openProtocolStream(
   // messages, copy them instead of the snapshot.
   const needsSnapshot = snapshot !== undefined && (retained > 0 || snapshot === 0);
   const first = needsSnapshot ? snapshot : retained;
-  const snapshotPath = `${path}/snapshot/${formatOffset(first)}`;
+  const readSnapshot = async (method: "GET" | "HEAD"): ReturnType<Remote["send"]> => {
+    const reply = await remote.send(`${path}/snapshot/${formatOffset(first)}`, { method })
+      .catch(asChange);
+    if (!reply.headers.has(SNAPSHOT_PACKS)) return reply;
+    throw new CliError(
+      "its snapshot is stored in packs, which can't be copied; " +
+        "publish a snapshot without packs on the source, or leave the stream out",
+    );
+  };
   const snapshotType = needsSnapshot
-    ? (await remote.send(snapshotPath, { method: "HEAD" }).catch(asChange)).headers.get(
-      CONTENT_TYPE,
-    )
+    ? (await readSnapshot("HEAD")).headers.get(CONTENT_TYPE)
     : null;
   const description = {
     incarnation: headers.get(STREAM_INCARNATION) ?? "",
@@ -104,7 +112,7 @@ export async function openProtocolStream(
         offset,
         (next) => remote.open(uncached(path, { offset: next })),
       ),
-    base: async () => (await remote.send(snapshotPath).catch(asChange)).bytes,
+    base: async () => (await readSnapshot("GET")).bytes,
     module: () => Promise.reject(new CliError("this source has no folds")),
     scheduled: () => Promise.resolve([]),
   };
