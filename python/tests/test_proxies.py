@@ -5,6 +5,7 @@ import base64
 import gzip
 import os
 import socketserver
+import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -21,13 +22,14 @@ type State = Callable[[str], Any]
 
 
 class Mock(socketserver.ThreadingTCPServer):
-    """Refuses tunnels, and responds to all other requests with `body` as a state in gzip."""
+    """Refuses tunnels, and responds to all other requests with `body` as an encoded state."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
         self.url = f"http://127.0.0.1:{self.server_address[1]}"
         self.heads: list[list[str]] = []
         self.body = gzip.compress(b"[1,2]")
+        self.encoding = "gzip"
 
 
 class _Handler(socketserver.StreamRequestHandler):
@@ -39,7 +41,7 @@ class _Handler(socketserver.StreamRequestHandler):
         lines = [
             "HTTP/1.1 403 Forbidden" if head[0].startswith("CONNECT") else "HTTP/1.1 200 OK",
             "connection: close",
-            "content-encoding: gzip",
+            f"content-encoding: {self.server.encoding}",
             f"content-length: {len(self.server.body)}",
             "content-type: application/json",
             f"stream-next-offset: {4:020}",
@@ -141,17 +143,48 @@ def test_a_proxy_that_cannot_be_used_is_explained(
     assert not mock.heads
 
 
+@pytest.mark.parametrize("encoding", ["gzip", "zstd"])
 @pytest.mark.parametrize("has_proxy", [False, True])
-def test_gzip_can_have_several_members_but_must_be_complete(
-    has_proxy: bool, state: State, mock: Mock, monkeypatch: pytest.MonkeyPatch
+def test_a_compressed_body_can_have_several_members_but_must_be_complete(
+    encoding: str, has_proxy: bool, state: State, mock: Mock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    compress = pytest.importorskip(f"compression.{encoding}").compress
+    mock.encoding = encoding
     if has_proxy:
         monkeypatch.setenv("HTTP_PROXY", mock.url)
-    mock.body = gzip.compress(b"[1,") + gzip.compress(b"2]")
+    mock.body = compress(b"[1,") + compress(b"2]")
     assert state(mock.url) == [1, 2]
+    assert any(line.startswith("accept-encoding") and encoding in line for line in mock.heads[0])
     mock.body = mock.body[:-4]
     with pytest.raises(UnreachableError):
         state(mock.url)
+
+
+def test_a_transport_of_the_program_only_asks_for_what_httpx_decodes(mock: Mock) -> None:
+    class Reading(httpx.HTTPTransport):
+        def handle_request(self, request: httpx.Request) -> httpx.Response:
+            response = super().handle_request(request)
+            response.read()
+            return response
+
+    with Ursula(mock.url, transport=Reading()) as ursula:
+        assert ursula.stream("shop/a").state().state == [1, 2]
+    assert "accept-encoding: gzip" in mock.heads[0]
+
+
+def test_a_response_without_a_body_can_name_an_encoding(mock: Mock) -> None:
+    mock.encoding, mock.body = "zstd", b""
+    with Ursula(mock.url, retry_for=timedelta(0)) as ursula:
+        assert ursula.stream("shop/a").info()
+
+
+def test_a_python_without_zstd_only_asks_for_gzip(mock: Mock) -> None:
+    program = (
+        "import sys; sys.modules['_zstd'] = None; import ursula;"
+        "assert ursula.Ursula(sys.argv[1]).stream('shop/a').state().state == [1, 2]"
+    )
+    subprocess.run([sys.executable, "-c", program, mock.url], check=True, timeout=30)
+    assert "accept-encoding: gzip" in mock.heads[0]
 
 
 @pytest.mark.parametrize(

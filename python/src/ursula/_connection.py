@@ -25,6 +25,7 @@ from ._tasks import PerRuntime, cancel_all, sleep
 from ._token import AsyncToken, NoTokenError, TokenCalls
 from ._token_cache import AsyncCachedToken
 from ._transport import CustomTransport, transports
+from ._transport.convert import ACCEPT_ENCODING
 
 type Fields = Mapping[str, str | int | None]
 """Headers or parameters. Those that are None are left out."""
@@ -66,7 +67,9 @@ class Connection:
         self.depends_on_caller = callable(token) or transport is not None
         """Whether context variables can decide on the credentials of a request."""
         self.retry_for = retry_for
-        self._headers = {"accept-encoding": "gzip", "user-agent": USER_AGENT}
+        # A transport of the program may read the body with httpx, which would leave zstd as it is.
+        encodings = ACCEPT_ENCODING if transport is None else "gzip"
+        self._headers = {"accept-encoding": encodings, "user-agent": USER_AGENT}
         self._headers |= {name.lower(): to_header(name, value) for name, value in headers.items()}
         self._can_collect = not any(map(ITEM_HEADER.match, self._headers))
         found = self._transports = transports(tls, transport)

@@ -6,7 +6,7 @@ import inspect
 import traceback
 import zlib
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from urllib.parse import urlsplit
 
 import h11
@@ -35,6 +35,19 @@ FAILURES = (
     httpx.RequestError,
     OSError,
 )
+
+# httpx would stop after the first member of a gzip body, accept a truncated one, and need another
+# package for zstd.
+DECODERS: dict[str, tuple[Callable[[bytes], bytes], tuple[type[Exception], ...]]] = {
+    "gzip": (gzip.decompress, (EOFError, gzip.BadGzipFile, zlib.error))
+}
+"""The function for each content encoding, and its errors. The preferred encoding is first."""
+# Python can be built without zstd.
+with suppress(ImportError):
+    from compression import zstd
+
+    DECODERS = {"zstd": (zstd.decompress, (zstd.ZstdError,)), **DECODERS}
+ACCEPT_ENCODING = ", ".join(DECODERS)
 
 
 def core_request(request: Request) -> httpcore.Request:
@@ -69,7 +82,8 @@ class Arriving:
 
     def finish(self) -> Response:
         content = b"".join(self._parts)
-        if self._encoding:
+        # The response to a HEAD can name an encoding, but has no body.
+        if self._encoding and content:
             content = _decode(self._encoding, content)
             if self._on_data:
                 self._on_data(self._response, content)
@@ -78,12 +92,12 @@ class Arriving:
 
 
 def _decode(encoding: str, content: bytes) -> bytes:
-    if encoding.lower() != "gzip":
+    if encoding.lower() not in DECODERS:
         return httpx.Response(200, headers={"content-encoding": encoding}, content=content).content
-    # httpx would stop after the first member of a gzip body, and accept a truncated one.
+    decompress, errors = DECODERS[encoding.lower()]
     try:
-        return gzip.decompress(content)
-    except (EOFError, gzip.BadGzipFile, zlib.error) as cause:
+        return decompress(content)
+    except errors as cause:
         raise httpx.DecodingError(str(cause)) from cause
 
 
