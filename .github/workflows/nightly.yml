@@ -14,13 +14,13 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 300
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       # A seed that fails prints the command that repeats it.
-      - run: npx --yes deno@2.9.9 task sim --jobs 4 --marks
-      - run: npx --yes deno@2.9.9 task sim --jobs 4 --copies --seeds 1000
+      - run: npx --yes deno@2.9.10 task sim --jobs 4 --marks
+      - run: npx --yes deno@2.9.10 task sim --jobs 4 --copies --seeds 1000
 
   long:
     name: Long tests (${{ matrix.stages }})
@@ -44,7 +44,7 @@ jobs:
       options: --init --privileged
     timeout-minutes: 350
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -61,7 +61,7 @@ jobs:
       options: --init --privileged
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -14,8 +14,8 @@ jobs:
   packages:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Check that the tag is the version
@@ -23,7 +23,7 @@ jobs:
       - name: Build the npm packages and llms-full.txt
         run: npm run packages && test -s dist/packages/llms-full.txt
       - run: pipx run build --outdir dist/packages python
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: dist/packages/*
@@ -35,7 +35,7 @@ jobs:
         platform: [linux-x64, linux-arm64, macos-arm64]
         include:
           - { runtime: node, build: npm run binary }
-          - { runtime: deno, build: npx --yes deno@2.9.9 task compile, suffix: -deno }
+          - { runtime: deno, build: npx --yes deno@2.9.10 task compile, suffix: -deno }
           - { runner: ubuntu-latest, platform: linux-x64 }
           - { runner: ubuntu-24.04-arm, platform: linux-arm64 }
           - { runner: macos-latest, platform: macos-arm64 }
@@ -43,17 +43,17 @@ jobs:
     env:
       NAME: ursula-${{ github.ref_name }}-${{ matrix.platform }}${{ matrix.suffix }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: ${{ matrix.build }}
-      - run: npx --yes deno@2.9.9 test -A --no-check --config tests/deno.json tests/binary
+      - run: npx --yes deno@2.9.10 test -A --no-check --config tests/deno.json tests/binary
         env:
           URSULA_TEST_BINARIES: dist
       - run: cp ../LICENSE . && tar -czf "../$NAME.tar.gz" ursula ursulactl LICENSE*
         working-directory: dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ env.NAME }}
           path: ursula-*.tar.gz
@@ -67,19 +67,19 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Build, test and push the image
         run: |
           image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           docker build -f deploy/Dockerfile -t "$image" .
-          npx --yes deno@2.9.9 task smoke --data-dir /data \
+          npx --yes deno@2.9.10 task smoke --data-dir /data \
             docker run --rm --network host --volume smoke:/data "$image"
           echo "$GH_TOKEN" | docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin
           docker push "$image"
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           path: dist/release
           merge-multiple: true

@@ -19,7 +19,7 @@ jobs:
       options: --init --privileged
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # Some tests run earlier releases from the history.
           fetch-depth: 0
@@ -35,10 +35,10 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           # The oldest version that the README allows.
           node-version: 26
-      - run: npx --yes deno@2.9.9 task first-steps
+      - run: npx --yes deno@2.9.10 task first-steps
       - run: npm test -- quick unit-slow http-slow
