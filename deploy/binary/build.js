@@ -23,8 +23,6 @@ const PROGRAMS = [
   { name: "ursula", main: "mod.ts", threads: THREADS },
   { name: "ursulactl", main: "ctl/mod.ts", threads: [] },
 ];
-/** The marker in Node's executable that says whether it contains an application. */
-const FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
 const HERE = join(ROOT, "deploy/binary");
 
 const runtime = await runtimePackage();
@@ -39,8 +37,7 @@ try {
   if (process.platform === "linux") strip();
   await write(join(out, "LICENSES.txt"), await licenses(server, tools, runtime));
   for (const program of PROGRAMS) {
-    const executable = await inject(await prepareBlob(program));
-    await cp(executable, join(out, program.name));
+    await cp(await build(program), join(out, program.name));
     console.log(join(out, program.name));
   }
 } finally {
@@ -83,11 +80,11 @@ function strip() {
 }
 
 /**
- * Packs a program's scripts and the commit into one file, and returns its path.
+ * Injects a program's scripts and the commit into a copy of Node, and returns its path.
  *
  * @param {{ name: string, main: string, threads: readonly string[] }} program
  */
-async function prepareBlob(program) {
+async function build(program) {
   const to = join(work, program.name);
   const packages = join(server, "node_modules");
   const { main, assets } = await writeScripts(program, { packages, to, node });
@@ -95,27 +92,13 @@ async function prepareBlob(program) {
   await writeJson(join(to, "sea.json"), {
     main,
     assets: { ...assets, [embeddedUrl("dist/commit")]: "commit" },
-    output: "sea.blob",
+    output: "executable",
     disableExperimentalSEAWarning: true,
   });
-  execFileSync(node, ["--experimental-sea-config", "sea.json"], { cwd: to, stdio: "pipe" });
-  return join(to, "sea.blob");
-}
-
-/**
- * Injects a blob into a copy of Node, and returns its path.
- *
- * @param {string} blob
- */
-async function inject(blob) {
-  const executable = join(work, "executable");
-  const isMac = process.platform === "darwin";
-  await cp(node, executable);
-  if (isMac) execFileSync("codesign", ["--remove-signature", executable]);
-  execFileSync(node, [
-    ...[join(tools, "node_modules/.bin/postject"), executable, "NODE_SEA_BLOB", blob],
-    ...["--sentinel-fuse", FUSE, "--macho-segment-name", "NODE_SEA"],
-  ], { stdio: "pipe", encoding: "utf8" });
-  if (isMac) execFileSync("codesign", ["--sign", "-", executable]);
+  execFileSync(node, ["--build-sea", "sea.json"], { cwd: to, stdio: "pipe", encoding: "utf8" });
+  const executable = join(to, "executable");
+  if (process.platform === "darwin") {
+    execFileSync("codesign", ["--force", "--sign", "-", executable]);
+  }
   return executable;
 }
