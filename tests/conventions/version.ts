@@ -29,7 +29,7 @@ export const COPIES: Readonly<Record<string, RegExp>> = {
   "deploy/compose.yaml": OF_IMAGE,
   "deploy/kubernetes/statefulset.yaml": OF_IMAGE,
   "tests/deno.lock": OF_LINK,
-  "tests/adapters/differential/ai7.lock": OF_LINK,
+  "tests/adapters/differential/ai6.lock": OF_LINK,
 };
 
 if (import.meta.main) {

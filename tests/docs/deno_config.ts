@@ -7,7 +7,7 @@ const ROOT = new URL("../../", import.meta.url);
  * of the tests.
  */
 export async function writeDenoConfig(folder: string): Promise<void> {
-  const { unstable, minimumDependencyAge, nodeModulesDir, allowScripts } = JSON.parse(
+  const { unstable, nodeModulesDir, allowScripts } = JSON.parse(
     await readProjectFile("deno.json"),
   );
   const { imports, compilerOptions } = JSON.parse(await readProjectFile("tests/deno.json"));
@@ -25,7 +25,6 @@ export async function writeDenoConfig(folder: string): Promise<void> {
     // With other options for JSX, Deno would compile all source again, and replace its cache.
     compilerOptions: { jsx, jsxImportSource },
     unstable,
-    minimumDependencyAge,
     nodeModulesDir,
     allowScripts,
   };

@@ -4,7 +4,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 
-npx --yes --package=assemblyscript@0.28.20 asc docs/examples/folds/last_messages.ts \
+npx --yes --package=assemblyscript@0.28.21 asc docs/examples/folds/last_messages.ts \
   -O3 --runtime stub --use abort= -o tests/folds/last_messages.wasm
 
 rustc --edition 2021 --target wasm32-unknown-unknown --crate-type cdylib \

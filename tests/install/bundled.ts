@@ -18,7 +18,7 @@ import { run } from "./commands.ts";
 const LONG_POLL_MS = 500;
 /** The package that docs/operations.md names. */
 export const SDK = "@opentelemetry/auto-instrumentations-node";
-const SDK_VERSION = "0.82.0";
+const SDK_VERSION = "0.85.0";
 
 /** Variables with `ursula` on the PATH. */
 type Env = Readonly<Record<string, string>>;

@@ -70,6 +70,7 @@ test("a response that breaks off", async () => {
 /** @param project a folder in which both packages are installed */
 export async function useCommonJs(test: Deno.TestContext, project: string): Promise<void> {
   await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
+  // TypeScript 5 is the last version in which "module": "commonjs" ignores `exports`.
   await run(project, [...INSTALL, "typescript@5.9", "yjs@13", "y-protocols@1"]);
   await Deno.writeTextFile(`${project}/app.ts`, APP + TYPES.join("\n"));
 
@@ -91,7 +92,7 @@ export async function useCommonJs(test: Deno.TestContext, project: string): Prom
   }
 
   await test.step("Jest works with its defaults", async () => {
-    await run(project, [...INSTALL, "jest@29"]);
+    await run(project, [...INSTALL, "jest@30"]);
     await Deno.writeTextFile(`${project}/app.test.js`, JEST);
     await run(project, ["node_modules/.bin/jest"], { URL: server.url });
   });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import manifest from "../../deno.json" with { type: "json" };
 import { ROOT, run } from "./commands.ts";
-import { publishLocally } from "./registry.ts";
+import { DENO_PUBLISH, publishLocally } from "./registry.ts";
 import { smokeTest } from "./smoke.ts";
 
 const PACKAGE = `jsr:${manifest.name}`;
@@ -53,7 +53,8 @@ Deno.test("the package for JSR", async (test) => {
 
 for (const folder of ["client", "adapters"]) {
   Deno.test(`${folder}/ has a README, and passes a dry run of deno publish`, async () => {
-    const script = '"$0" publish --dry-run --allow-dirty 2>&1';
-    assert.match(await run(ROOT + folder, ["sh", "-c", script, DENO]), /\/README\.md /);
+    const script = '"$@" --dry-run --allow-dirty 2>&1';
+    const output = await run(ROOT + folder, ["sh", "-c", script, "sh", ...DENO_PUBLISH]);
+    assert.match(output, /\/README\.md /);
   });
 }

@@ -258,6 +258,7 @@ Deno.test("@ursula/client and @ursula/adapters work without the server, with typ
   const { packages } = JSON.parse(await Deno.readTextFile(`${app}/package-lock.json`));
   assert.deepEqual(Object.keys(packages), ["", "node_modules/@ursula/client"]);
 
+  // The oldest TypeScript that the types are tested with. The starter has the latest.
   await install("adapters", "typescript@5.9");
   const examples = await clientExamples(server.url);
   for (const { line, code } of examples) await Deno.writeTextFile(`${app}/line_${line}.ts`, code);

@@ -10,6 +10,8 @@ import { join, relative } from "node:path";
 import { ROOT, run } from "./commands.ts";
 
 const PACKAGE = "/@ursula/server";
+/** The command `deno publish`, in the version of Deno that is used for it. */
+export const DENO_PUBLISH: readonly string[] = ["node", `${ROOT}deploy/npm/publish.js`];
 
 /** A running registry. Deno uses it if its URL is in `JSR_URL`. */
 export interface Registry extends AsyncDisposable {
@@ -35,8 +37,8 @@ export async function publishLocally(folder: string): Promise<Registry> {
   });
   const url = `http://127.0.0.1:${server.addr.port}`;
   try {
-    const publish = ["publish", "--token=none", "--allow-dirty", "--no-check", "--no-provenance"];
-    await run(ROOT, [Deno.execPath(), ...publish], { JSR_URL: url });
+    const flags = ["--token=none", "--allow-dirty", "--no-check", "--no-provenance"];
+    await run(ROOT, [...DENO_PUBLISH, ...flags], { JSR_URL: url });
     await run(folder, ["sh", "-c", "mkdir package && tar -C package -xzf upload.tgz"]);
     for await (const [path, file] of filesOf(join(folder, "package"))) files.set(path, file);
   } catch (error) {

@@ -95,6 +95,7 @@ for (const address of ["url", "adminUrl"] as const) {
 }
 
 Deno.test("openapi-typescript generates types with which a client compiles and works", async () => {
+  // openapi-typescript needs TypeScript 5.
   const packages = ["openapi-typescript@7.13.0", "openapi-fetch@0.17.0", "typescript@5.9.3"];
   const install = ["npm", "install", "--prefix", ".", "--ignore-scripts", ...packages];
   const tools = await installed("openapi-typescript", packages.join(), install);

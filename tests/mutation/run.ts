@@ -19,9 +19,7 @@ import { cached } from "../cached.ts";
 import { nodePath } from "../nodejs/path.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const STRYKER_VERSION = "9.0.1";
-/** Fixes the versions of Stryker's dependencies. */
-const PUBLISHED_BEFORE = "2026-11-20";
+const STRYKER_VERSION = "10.3.0";
 const TEST = [
   ...["test", "-A", "--no-check", "--fail-fast", "--config", "tests/deno.json"],
   ...["--preload", "./tests/invariants.ts"],
@@ -43,7 +41,7 @@ const EXIT_USAGE = 64;
 /** Returns the path of Stryker's program. */
 async function stryker(): Promise<string> {
   const folder = await cached(`stryker-${STRYKER_VERSION}`, (into) => {
-    const flags = ["--prefix", into, "--before", PUBLISHED_BEFORE, "--ignore-scripts"];
+    const flags = ["--prefix", into, "--ignore-scripts"];
     execFileSync("npm", ["install", ...flags, `@stryker-mutator/core@${STRYKER_VERSION}`]);
   });
   return `${folder}/node_modules/@stryker-mutator/core/bin/stryker.js`;

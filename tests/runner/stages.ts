@@ -179,7 +179,15 @@ export function stages(isLong: boolean): Stage[] {
     ].map((stage) => ({ ...stage, threads: isLong ? 2 : 1 })),
     check("docs", "doc", "--lint", "mod.ts", "client/mod.ts", "client/fetch.ts", "ctl/mod.ts"),
     // Another stage checks the types.
-    check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),
+    check(
+      "publish",
+      "run",
+      "-A",
+      "deploy/npm/publish.js",
+      "--dry-run",
+      "--allow-dirty",
+      "--no-check",
+    ),
     check("format", "fmt", "--check"),
     check("lint", "lint"),
     // The long run has this set-up among all others.

@@ -1,5 +1,5 @@
 // The fold of the dashboard, in AssemblyScript: adds the numbers of all events. To build it:
-//   npx --package=assemblyscript@0.28.20 asc totals.ts -o totals.wasm -O3 --runtime stub --use abort=
+//   npx --package=assemblyscript@0.28.21 asc totals.ts -o totals.wasm -O3 --runtime stub --use abort=
 
 const QUOTE = 0x22, COMMA = 0x2c, COLON = 0x3a, BACKSLASH = 0x5c;
 const OPEN_ARRAY = 0x5b, CLOSE_ARRAY = 0x5d, OPEN_OBJECT = 0x7b, CLOSE_OBJECT = 0x7d;

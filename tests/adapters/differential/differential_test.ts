@@ -6,7 +6,7 @@ import { isLong } from "../../long.ts";
 
 const api = await sharedServer();
 
-for (const [version, config] of [[6, "../../deno.json"], [7, "ai7.json"]] as const) {
+for (const [version, config] of [[6, "ai6.json"], [7, "../../deno.json"]] as const) {
   Deno.test(`random conversations equal those of the AI SDK ${version}`, async () => {
     const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
       args: ["run", "-A", "--config", config, "run.ts", api.url, "1", isLong ? "300" : "10"],
