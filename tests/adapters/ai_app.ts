@@ -124,6 +124,8 @@ export class App implements AsyncDisposable {
       answer: async ({ messages, abortSignal }) =>
         streamText({
           ...{ model, tools, abortSignal, stopWhen: stepCountIs(5), onError: () => {} },
+          // The SDK would call the model again after an outage, and no test would answer that.
+          maxRetries: 0,
           messages: await convertToModelMessages(messages),
         }),
       ...options,
