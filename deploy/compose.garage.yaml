@@ -47,6 +47,7 @@ x-node: &node
 
 services:
   garage:
+    # The tests run this version, which is the latest on conda-forge.
     image: dxflrs/garage:v2.2.0
     environment:
       GARAGE_RPC_SECRET: ${GARAGE_RPC_SECRET:?set 64 hex digits}
