@@ -76,7 +76,7 @@ jobs:
           image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           docker build -f deploy/Dockerfile -t "$image" .
           npx --yes deno@2.9.10 task smoke --data-dir /data \
-            docker run --rm --network host --volume smoke:/data "$image"
+            docker run --rm --network host --volume smoke:/data --volume /tmp:/tmp "$image"
           echo "$GH_TOKEN" | docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin
           docker push "$image"
       - uses: actions/download-artifact@v8
