@@ -121,7 +121,7 @@ export async function main(): Promise<void> {
 /** Starts the node in this thread, or in a new one if this thread's heap limit is too low. */
 async function start(config: Config, log: Log): Promise<ProgramNode> {
   const memory = memoryOf(config);
-  // Deno's young generation is half as large, so a further thread would cost what it saves.
+  // With 512 MiB, a thread with a smaller young generation saves 35 MiB on Node, but half that on Deno.
   const needsThread = needsLargerHeap(memory) || (!isDeno && needsSmallerHeap(memory));
   return await (needsThread ? startNodeInThread(config, log, memory) : launchProgram(config, log));
 }
