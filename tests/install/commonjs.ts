@@ -45,8 +45,8 @@ test("a stream", async () => {
 test("an adapter", () => expect(require("@ursula/adapters/mcp").createEventStore).toBeDefined());
 test("a response that breaks off", async () => {
   const front = require("node:http").createServer((_, response) => {
-    response.writeHead(200, { "content-type": "text/event-stream" });
-    response.write("event: ", () => response.destroy());
+    response.writeHead(200, { "content-type": "application/json", "stream-next-offset": "1" });
+    response.write("[", () => response.destroy());
   });
   await new Promise((resolve) => front.listen(0, "127.0.0.1", resolve));
   let isFirst = true;
