@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { DurableStream } from "@durable-streams/client";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
+import { mount } from "hono/mount";
 import { Ursula } from "../../client/mod.ts";
 import { type ConfigInput, createNode, type UrsulaNode } from "../../mod.ts";
 import { CLIENT_ADDRESS_PATH } from "../../protocol/mod.ts";
@@ -50,7 +51,7 @@ test("gives each visitor its own rate limit", { limitRequests: "2/day" }, async 
 });
 
 test("gets the address from Deno and Hono", { trustedProxies: ["127.0.0.1"] }, async (node) => {
-  const app = new Hono().mount("/streams", node.fetch);
+  const app = new Hono().all("/streams/*", mount(node.fetch));
   await using plain = Deno.serve(LOOPBACK, node.fetch);
   await using onDeno = Deno.serve(LOOPBACK, app.fetch);
   await using onNode = serve({ ...LOOPBACK, fetch: app.fetch, overrideGlobalObjects: false });
