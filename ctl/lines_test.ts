@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { BATCH_BYTES_MAX, BATCH_LINES_MAX, batchesOfLines, wholeOf } from "./lines.ts";
 
 const encoder = new TextEncoder();
@@ -46,7 +46,7 @@ Deno.test("batchesOfLines() limits the lines and bytes of a batch", async () => 
 });
 
 Deno.test("batchesOfLines() loses nothing, however the input is split", async () => {
-  await fc.assert(fc.asyncProperty(fc.array(fc.stringMatching(/^[a\n]{0,5}$/)), async (pieces) => {
+  await fc.assert(fc.property(fc.array(fc.stringMatching(/^[a\n]{0,5}$/)), async (pieces) => {
     const lines = (await batches(source(...pieces))).flat();
     assert.equal(lines.join(""), pieces.join(""));
     assert.ok(lines.every((line) => line.length > 0 && !line.slice(0, -1).includes("\n")));

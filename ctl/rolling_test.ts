@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GivenCluster, type GivenNode } from "../tests/fixtures/ctl_cluster.ts";
 import { RollingRestart } from "./rolling.ts";
 import { whyUnsafeToStop } from "./safety.ts";
@@ -254,13 +254,13 @@ Deno.test("RollingRestart starts the node before it ends if it is interrupted", 
   assert.equal(cluster.node(1).up, true);
 });
 
-Deno.test("RollingRestart never stops a node that a group needs, whichever nodes fail", () => {
+Deno.test("RollingRestart never stops a node that a group needs, whichever nodes fail", async () => {
   const fault = fc.record({
     atMs: fc.nat({ max: 20_000 }),
     node: fc.integer({ min: 1, max: 5 }),
     forMs: fc.option(fc.nat({ max: 20_000 }), { nil: undefined }),
   });
-  fc.assert(fc.property(
+  await fc.assert(fc.property(
     fc.constantFrom(3, 5),
     fc.array(fault, { maxLength: 3 }),
     fc.option(fc.nat({ max: 100 }), { nil: undefined }),

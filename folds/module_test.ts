@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type Bytes,
   bytesOf,
@@ -201,7 +201,7 @@ Deno.test("checkModule() only throws refusals, and what it accepts has limits", 
     moduleWith({ table: [0x70, 0, 1], contentType: [0x42, 0] }),
   ];
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...modules),
       fc.array(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "../raft/mod.ts";
 import { joined } from "../tests/fixtures/bytes.ts";
 import { type CommandPayload, type EarlyBody, encodedPayload } from "./log_entries.ts";
@@ -90,8 +90,8 @@ function plainEntry(entry: Entry<CommandPayload>): unknown {
   return { ...entry, payload: [...slab.bytes.subarray(start, end)] };
 }
 
-Deno.test("WireWriter and readMessage() bring any messages of any groups over", () => {
-  fc.assert(
+Deno.test("WireWriter and readMessage() bring any messages of any groups over", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(4095), message), { maxLength: 8 }), (sent) => {
       const writer = new WireWriter();
       for (const [group, message] of sent) writer.add(group, message);
@@ -125,9 +125,9 @@ Deno.test("WireWriter takes a message that is larger than its buffer, and goes o
   }
 });
 
-Deno.test("readMessage() reads damaged bytes as something, or says that they are malformed", () => {
+Deno.test("readMessage() reads damaged bytes as something, or says that they are malformed", async () => {
   const writer = new WireWriter();
-  fc.assert(
+  await fc.assert(
     fc.property(message, fc.nat(), fc.nat(255), fc.nat(), (sent, at, byte, cut) => {
       writer.add(1, sent);
       const bytes = joined(writer.take());

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FairQueue, ownerOf, type Turn } from "./fair_queue.ts";
 
 /** Runs streams that always have more work. Returns the time that each has had. */
@@ -39,10 +39,10 @@ Deno.test("FairQueue doesn't starve a slow owner while new ones keep coming", ()
   assert.ok(slowTurns >= 5 && slowTurns <= 20, `${slowTurns}`);
 });
 
-Deno.test("FairQueue keeps to its limits, and gives each item one turn", () => {
+Deno.test("FairQueue keeps to its limits, and gives each item one turn", async () => {
   const key = fc.array(fc.constantFrom("a", "b"), { minLength: 2, maxLength: 6 });
   const step = fc.tuple(fc.constantFrom("add", "take", "end", "delete"), key, fc.nat(500));
-  fc.assert(fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
     type Item = { key: string };
     const queue = new FairQueue<Item>([3, 2]), waiting = new Set<Item>();
     const running: Turn<Item>[] = [];

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LruCache } from "./lru_cache.ts";
 
 Deno.test("LruCache forgets the oldest entries when they are too large together", () => {
@@ -19,7 +19,7 @@ Deno.test("LruCache forgets the oldest entries when they are too large together"
   ]);
 });
 
-Deno.test("LruCache has the same entries as a list in the order of use, after any calls", () => {
+Deno.test("LruCache has the same entries as a list in the order of use, after any calls", async () => {
   const capacity = 10;
   const keys = [0, 1, 2, 3, 4, 5];
   const call = fc.record({
@@ -27,7 +27,7 @@ Deno.test("LruCache has the same entries as a list in the order of use, after an
     key: fc.constantFrom(...keys),
     size: fc.nat(6),
   });
-  fc.assert(fc.property(fc.array(call, { maxLength: 100, size: "max" }), (calls) => {
+  await fc.assert(fc.property(fc.array(call, { maxLength: 100, size: "max" }), (calls) => {
     const cache = new LruCache<number, number>(capacity);
     let list: { key: number; size: number }[] = [];
     const total = (): number => list.reduce((sum, { size }) => sum + size, 0);

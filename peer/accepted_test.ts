@@ -1,6 +1,6 @@
 /** Clients that speak the protocol between nodes but don't know the secret must get nothing. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import type { Connection, Network } from "../io/mod.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
@@ -104,7 +104,7 @@ Deno.test("a client without the secret gets nothing, and nothing is stored for i
   const strangers = network.of(9);
 
   await fc.assert(
-    fc.asyncProperty(fc.array(visit, { minLength: 1, maxLength: 4 }), async (visits) => {
+    fc.property(fc.array(visit, { minLength: 1, maxLength: 4 }), async (visits) => {
       const startMs = clock.monotonicMs();
       const heard = await clock.until(Promise.all(visits.map((steps) => call(strangers, steps))));
       for (const bytes of heard) assert.ok(bytes <= HEARD_BYTES_MAX, `${bytes} bytes`);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import type { Connection } from "../io/mod.ts";
@@ -346,7 +346,7 @@ Deno.test("proofOf() is only valid once, for one side, and with the secret", () 
   for (const other of others) assert.ok(!sameProof(proof, other));
 });
 
-Deno.test("decodeHello() reads what encodeHello() writes, and refuses anything else", () => {
+Deno.test("decodeHello() reads what encodeHello() writes, and refuses anything else", async () => {
   const hello = {
     ...selfOf(7, { formationId: "", commandVersions: { min: 2, max: 70_000 } }),
     challenge: new Uint8Array(32).fill(9),
@@ -366,7 +366,7 @@ Deno.test("decodeHello() reads what encodeHello() writes, and refuses anything e
   assert.throws(() => decodeHello(body.with(body.length - 1, 10)), Refusal);
   assert.throws(() => decodeHello(body.with(body.length - 1, 0x9b)), Refusal);
   assert.throws(() => encodeHello({ ...hello, clusterId: "a".repeat(129) }), RangeError);
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 1_024 }), (rubbish) => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 1_024 }), (rubbish) => {
     try {
       decodeHello(rubbish);
     } catch (error) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { BATCH_LENGTH_BYTES, parseBatch } from "./batch.ts";
 
 const bytes = (...values: number[]) => new Uint8Array(values);
@@ -37,13 +37,15 @@ Deno.test("parseBatch() refuses more than the maximum number of items", () => {
   assert.equal(parseBatch(three, 2), "batch_too_large");
 });
 
-Deno.test("parseBatch() reads every byte or refuses the body", () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat({ max: 8 }), (body, itemsMax) => {
-    const lengths = parseBatch(body, itemsMax);
-    if (typeof lengths === "string") return;
-    assert.ok(lengths.length > 0 && lengths.length <= itemsMax);
-    assert.ok(lengths.every((length) => length > 0));
-    const sum = lengths.reduce((total, length) => total + BATCH_LENGTH_BYTES + length, 0);
-    assert.equal(sum, body.length);
-  }));
+Deno.test("parseBatch() reads every byte or refuses the body", async () => {
+  await fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat({ max: 8 }), (body, itemsMax) => {
+      const lengths = parseBatch(body, itemsMax);
+      if (typeof lengths === "string") return;
+      assert.ok(lengths.length > 0 && lengths.length <= itemsMax);
+      assert.ok(lengths.every((length) => length > 0));
+      const sum = lengths.reduce((total, length) => total + BATCH_LENGTH_BYTES + length, 0);
+      assert.equal(sum, body.length);
+    }),
+  );
 });

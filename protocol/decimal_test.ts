@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseDecimal } from "./decimal.ts";
 
-Deno.test("parseDecimal() reads what String() writes", () => {
-  fc.assert(fc.property(fc.maxSafeNat(), (value) => {
+Deno.test("parseDecimal() reads what String() writes", async () => {
+  await fc.assert(fc.property(fc.maxSafeNat(), (value) => {
     assert.equal(parseDecimal(String(value)), value);
   }));
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { anyCharacter } from "../tests/fixtures/characters.ts";
 import { formatOffset, OFFSET_BEYOND_ANY_TAIL, parseOffset } from "./offset.ts";
 
@@ -9,16 +9,16 @@ Deno.test("formatOffset() pads to 20 digits", () => {
   assert.equal(formatOffset(Number.MAX_SAFE_INTEGER), "00009007199254740991");
 });
 
-Deno.test("parseOffset() reads what formatOffset() writes", () => {
-  fc.assert(fc.property(fc.maxSafeNat(), (offset) => {
+Deno.test("parseOffset() reads what formatOffset() writes", async () => {
+  await fc.assert(fc.property(fc.maxSafeNat(), (offset) => {
     const text = formatOffset(offset);
     assert.equal(text.length, 20);
     assert.equal(parseOffset(text), offset);
   }));
 });
 
-Deno.test("formatOffset() returns texts that sort like numbers", () => {
-  fc.assert(fc.property(fc.maxSafeNat(), fc.maxSafeNat(), (a, b) => {
+Deno.test("formatOffset() returns texts that sort like numbers", async () => {
+  await fc.assert(fc.property(fc.maxSafeNat(), fc.maxSafeNat(), (a, b) => {
     assert.equal(formatOffset(a) < formatOffset(b), a < b);
   }));
 });
@@ -65,8 +65,8 @@ Deno.test("parseOffset() refuses everything else", () => {
   for (const text of refused) assert.equal(parseOffset(text), undefined, text);
 });
 
-Deno.test("parseOffset() never throws", () => {
-  fc.assert(
+Deno.test("parseOffset() never throws", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: anyCharacter, maxLength: 40 }), (text) => void parseOffset(text)),
   );
 });

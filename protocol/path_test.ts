@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { anyCharacter } from "../tests/fixtures/characters.ts";
 import { bucketOf, isControlStreamId, isReservedBucketId, streamIdOf } from "./names.ts";
 import { parsePath, parseStreamReference, YJS_PATTERN } from "./path.ts";
@@ -270,29 +270,29 @@ function bucketedPath(key: string): string {
   return `/${encodeURIComponent(bucketOf(key))}/${encodeURIComponent(streamIdOf(key))}`;
 }
 
-Deno.test("parsePath() reads what flatPath() writes", () => {
+Deno.test("parsePath() reads what flatPath() writes", async () => {
   const bucket = segment.filter((id) => !isReservedBucketId(id) && id !== "__ds");
-  fc.assert(fc.property(bucket, streamId, (bucket, id) => {
+  await fc.assert(fc.property(bucket, streamId, (bucket, id) => {
     const key = `${bucket}/${id}`;
     assert.equal(outcome(flatPath(key)), `flat ${key}`);
   }));
 });
 
-Deno.test("parsePath() reads what bucketedPath() writes", () => {
+Deno.test("parsePath() reads what bucketedPath() writes", async () => {
   const bucket = fc.stringMatching(/^[a-z0-9][a-z0-9_-]{3,63}$/)
     .filter((id) => !isReservedBucketId(id));
-  fc.assert(fc.property(bucket, streamId.filter((id) => id !== "streams"), (bucket, id) => {
+  await fc.assert(fc.property(bucket, streamId.filter((id) => id !== "streams"), (bucket, id) => {
     const key = `${bucket}/${id}`;
     assert.equal(outcome(bucketedPath(key)), `bucketed ${key}`);
   }));
 });
 
-Deno.test("parsePath() never throws or returns a broken key", () => {
+Deno.test("parsePath() never throws or returns a broken key", async () => {
   const piece = fc.oneof(
     fc.constantFrom("/", "%", "%2F", "%2e", "..", "v1", "stream", "__ds", "demo", "%00", "%ff"),
     fc.string({ unit: anyCharacter, maxLength: 3 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
       const route = parsePath("/" + pieces.join(""), PATTERNS);
       if (typeof route === "string" || route.key === "") return;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   EMPTY_QUERY,
   parseLast,
@@ -70,9 +70,9 @@ Deno.test("parseQuery() refuses broken encodings", () => {
   }
 });
 
-Deno.test("parseQuery() reads what URLSearchParams writes", () => {
+Deno.test("parseQuery() reads what URLSearchParams writes", async () => {
   const text = fc.string({ unit: "grapheme", maxLength: 12 });
-  fc.assert(fc.property(text, text, (prefix, after) => {
+  await fc.assert(fc.property(text, text, (prefix, after) => {
     const search = new URLSearchParams({ after, other: "x", prefix }).toString();
     assert.deepEqual(parseQuery(search), { ...EMPTY_QUERY, prefix, after });
   }));

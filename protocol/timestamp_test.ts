@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseTimestamp } from "./timestamp.ts";
 
 Deno.test("parseTimestamp() reads all forms of RFC 3339", () => {
@@ -43,13 +43,13 @@ Deno.test("parseTimestamp() refuses times that don't exist, and other forms", ()
   for (const text of wrong) assert.equal(parseTimestamp(text), undefined, text);
 });
 
-Deno.test("parseTimestamp() reads what toISOString() writes", () => {
+Deno.test("parseTimestamp() reads what toISOString() writes", async () => {
   const date = fc.date({
     min: new Date("0000-01-01T00:00:00Z"),
     max: new Date("9999-12-31T23:59:59.999Z"),
     noInvalidDate: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(date, (date) => assert.equal(parseTimestamp(date.toISOString()), date.getTime())),
   );
 });

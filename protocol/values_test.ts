@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { duration } from "./admin/duration.ts";
 import {
   formatSize,
@@ -35,8 +35,8 @@ Deno.test("parseDuration() refuses what is unclear, or would become 0", () => {
   }
 });
 
-Deno.test("parseDuration() reads the durations that the server prints", () => {
-  fc.assert(fc.property(fc.nat(400 * 86_400_000), (ms) => {
+Deno.test("parseDuration() reads the durations that the server prints", async () => {
+  await fc.assert(fc.property(fc.nat(400 * 86_400_000), (ms) => {
     assert.ok(Math.abs(parseDuration(duration(ms)) as number - ms) <= ms / 20);
   }));
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   cutBefore,
   GAP_BYTES as G,
@@ -87,13 +87,13 @@ Deno.test("offsets are integers below 2^53 even after the last possible recovery
   assert.ok(last < 2 ** 53 && positionAt(gaps, last) === 2 ** 52 - 1);
 });
 
-Deno.test("offsetAt() increases with the position, and positionAt() is its inverse", () => {
+Deno.test("offsetAt() increases with the position, and positionAt() is its inverse", async () => {
   const step = fc.record({
     grows: fc.nat(3),
     forksAt: fc.option(fc.nat(9)),
     recovers: fc.boolean(),
   });
-  fc.assert(fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
     let gaps: Gaps, tail = 0, recoveries = 0;
     for (const { grows, forksAt, recovers } of steps) {
       tail += grows;

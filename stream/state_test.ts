@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../tests/long.ts";
 import { newSlab } from "./hot/log.ts";
 import type { Outcome } from "./outcomes.ts";
@@ -44,7 +44,7 @@ function endAll(script: Script): void {
 }
 
 Deno.test("an imported state behaves like the original, whenever it was exported", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     history(),
     fc.nat(60),
     fc.nat(4),
@@ -97,8 +97,8 @@ Deno.test("an imported state behaves like the original, whenever it was exported
   await fc.assert(property, { numRuns: isLong ? 1000 : 150 });
 });
 
-Deno.test("GroupState.apply() changes nothing for rejected or repeated commands", () => {
-  fc.assert(
+Deno.test("GroupState.apply() changes nothing for rejected or repeated commands", async () => {
+  await fc.assert(
     fc.property(history(), (steps) => {
       const script = new Script();
       for (const { waitMs, command } of steps) {

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { fromBase64, toBytes, toJson, toLenientJson } from "./content.ts";
 import { splitJson } from "./json_array.ts";
 
-Deno.test("splitJson() returns the text of each message", () => {
-  fc.assert(fc.property(fc.array(fc.jsonValue()), (messages) => {
+Deno.test("splitJson() returns the text of each message", async () => {
+  await fc.assert(fc.property(fc.array(fc.jsonValue()), (messages) => {
     const texts = splitJson(toBytes(JSON.stringify(messages)));
     const decoder = new TextDecoder();
     assert.deepEqual(
@@ -100,8 +100,8 @@ Deno.test("splitJson() throws wherever an array is cut", () => {
   }
 });
 
-Deno.test("fromBase64() returns any bytes", () => {
-  fc.assert(fc.property(fc.uint8Array(), (bytes) => {
+Deno.test("fromBase64() returns any bytes", async () => {
+  await fc.assert(fc.property(fc.uint8Array(), (bytes) => {
     assert.deepEqual(fromBase64(bytes.toBase64()), bytes);
   }));
 });

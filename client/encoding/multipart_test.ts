@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { chunksOf } from "../transport/body.ts";
 import { type Part, partsOf as partsByChunk, readMultipart } from "./multipart.ts";
 
@@ -79,7 +79,7 @@ Deno.test("readMultipart() returns any data unchanged, however it arrives", asyn
       "\r\r\n--4f1d",
     ).map((text) => encoder.encode(text)),
   );
-  await fc.assert(fc.asyncProperty(
+  await fc.assert(fc.property(
     fc.array(part),
     fc.array(fc.integer({ min: 0, max: 30 })),
     async (parts, sizes) => {

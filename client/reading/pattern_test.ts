@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { failure } from "../../tests/client/answers.ts";
 import { VirtualTime } from "../../tests/client/virtual_time.ts";
 import { anyCharacter } from "../../tests/fixtures/characters.ts";
@@ -75,7 +75,7 @@ async function take(events: readonly Event[], count: number, options: FollowOpti
 Deno.test("follow() returns each message once and in order, whatever byte a connection breaks at", async () => {
   const message = fc.tuple(fc.constantFrom("a/1", "a/2", "a/é"), fc.string({ unit: anyCharacter }));
   const cut = fc.integer({ min: 1, max: 600 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(message, { minLength: 1, maxLength: 20 }),
     fc.array(cut, { minLength: 1, maxLength: 10 }),
     fc.integer({ min: 1, max: 300 }),

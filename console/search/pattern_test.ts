@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { previewOf } from "../messages/preview.ts";
 import { unescapeJson } from "../text/json.ts";
@@ -17,8 +17,8 @@ Deno.test("patternOf() finds decoded text, and what is stored", () => {
   for (const text of ["u00fc", "tempn", "Z.rich", "C: "]) assert.ok(!isFound(text, json), text);
 });
 
-Deno.test("patternOf() finds any message by its preview", () => {
-  fc.assert(
+Deno.test("patternOf() finds any message by its preview", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ stringUnit: "binary" }), (value) => {
       const json = JSON.stringify(value);
       const pieces = previewOf(new TextEncoder().encode(json), "json");

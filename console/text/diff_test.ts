@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { diffLines, jsonLines } from "./diff.ts";
 
 Deno.test("diffLines() shows what has changed", () => {
@@ -13,9 +13,9 @@ Deno.test("diffLines() shows what has changed", () => {
   ]);
 });
 
-Deno.test("diffLines() contains both texts", () => {
+Deno.test("diffLines() contains both texts", async () => {
   const lines = fc.array(fc.constantFrom("a", "b", "c"), { maxLength: 12 });
-  fc.assert(fc.property(lines, lines, (before, after) => {
+  await fc.assert(fc.property(lines, lines, (before, after) => {
     const diff = diffLines(before, after);
     const without = (sign: string) => diff.filter(([own]) => own !== sign).map(([, line]) => line);
     assert.deepEqual(without("+"), before);

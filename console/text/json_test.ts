@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { colorJson, isContainer, type JsonPart, partsOf } from "./json.ts";
 
@@ -11,16 +11,16 @@ function valueOf(text: string, part: JsonPart): unknown {
   return Object.fromEntries(parts.map(named));
 }
 
-Deno.test("partsOf() returns the values of any JSON text", () => {
-  fc.assert(fc.property(fc.json(), (json) => {
+Deno.test("partsOf() returns the values of any JSON text", async () => {
+  await fc.assert(fc.property(fc.json(), (json) => {
     const value = JSON.parse(json);
     const text = JSON.stringify(value);
     assert.deepEqual(JSON.stringify(valueOf(text, { start: 0, end: text.length })), text);
   }));
 });
 
-Deno.test("colorJson() preserves the text, wherever it ends", () => {
-  fc.assert(fc.property(fc.json(), fc.nat(200), (json, length) => {
+Deno.test("colorJson() preserves the text, wherever it ends", async () => {
+  await fc.assert(fc.property(fc.json(), fc.nat(200), (json, length) => {
     const text = JSON.stringify(JSON.parse(json)).slice(0, length);
     assert.equal(colorJson(text).map(([, piece]) => piece).join(""), text);
   }));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { COPY_BATCH_MESSAGES_MAX } from "../../protocol/mod.ts";
 import { ByteGatherer, inBatches, JsonGatherer, type Piece, skipping } from "./pieces.ts";
 
@@ -12,8 +12,8 @@ function messagesOf(pieces: readonly Piece[]): string[] {
   });
 }
 
-Deno.test("JsonGatherer finds the same messages, wherever a response is cut into chunks", () => {
-  fc.assert(
+Deno.test("JsonGatherer finds the same messages, wherever a response is cut into chunks", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.nat(9), fc.boolean(), (values, size, isArray) => {
       const texts = values.map((value) => JSON.stringify(value));
       const bytes = encoder.encode(

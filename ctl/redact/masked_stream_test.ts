@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PIECE_BYTES } from "../copy/pieces.ts";
 import type { SourceDescription, SourceStream } from "../copy/source.ts";
 import { maskedStream } from "./masked_stream.ts";
@@ -77,7 +77,7 @@ Deno.test("maskedStream() gives the same result however bytes are cut into pages
   );
   const cuts = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1 });
   await fc.assert(
-    fc.asyncProperty(fc.array(parts, { maxLength: 30 }), cuts, async (texts, sizes) => {
+    fc.property(fc.array(parts, { maxLength: 30 }), cuts, async (texts, sizes) => {
       const all = bytesOf(texts.join("")), pages: Uint8Array[][] = [];
       for (let at = 0; at < all.length;) {
         pages.push([all.subarray(at, at += sizes[pages.length % sizes.length] ?? 1)]);

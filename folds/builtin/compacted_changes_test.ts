@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Reducer } from "../reducer.ts";
 import { CompactedChanges, storedChanges } from "./compacted_changes.ts";
 import { StateProtocol } from "./state_protocol.ts";
@@ -74,7 +74,7 @@ Deno.test("storedChanges() returns the changes as a stream stores them", () => {
   }
 });
 
-Deno.test("CompactedChanges has the same state and rows, wherever it was stored in between", () => {
+Deno.test("CompactedChanges has the same state and rows, wherever it was stored in between", async () => {
   const fields = fc.dictionary(
     fc.constantFrom("x", "y", "__proto__", '"é'),
     fc.jsonValue({ maxDepth: 1 }),
@@ -92,7 +92,7 @@ Deno.test("CompactedChanges has the same state and rows, wherever it was stored 
     fc.constantFrom<unknown>({ headers: { control: "reset" } }, 7),
   );
   const parts = fc.array(fc.array(message, { maxLength: 60, size: "max" }), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, (parts) => {
       const whole = fold(new CompactedChanges(EMPTY), parts.flat());
       const stepwise = parts.reduce(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type ChangeEvent, MaterializedState } from "@durable-streams/state";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Reducer } from "../reducer.ts";
 import { JsonMergePatch } from "./json_merge_patch.ts";
 import { LatestByKey } from "./latest_by_key.ts";
@@ -84,9 +84,9 @@ const key = fc.oneof(
   fc.string().filter(hasNoBackslash),
 );
 
-Deno.test("json-merge-patch equals a merge of parsed values, however messages are divided", () => {
+Deno.test("json-merge-patch equals a merge of parsed values, however messages are divided", async () => {
   const patch = fc.oneof(fc.dictionary(key, fc.oneof(value, fc.dictionary(key, value))), value);
-  fc.assert(fc.property(fc.array(patch, { maxLength: 8 }), fc.nat(8), (patches, cut) => {
+  await fc.assert(fc.property(fc.array(patch, { maxLength: 8 }), fc.nat(8), (patches, cut) => {
     const messages = patches.map((item) => JSON.stringify(item));
     const whole = patched("", ...messages);
     const expected = patches.reduce(merged, {});
@@ -132,9 +132,9 @@ Deno.test("latest-by-key skips messages without a key or a value", () => {
   assert.throws(() => latest("[]"), /the state isn't a JSON object/);
 });
 
-Deno.test("latest-by-key equals what a client does with the same messages", () => {
+Deno.test("latest-by-key equals what a client does with the same messages", async () => {
   const message = fc.record({ key, value: fc.oneof(value, fc.constant(null)) });
-  fc.assert(fc.property(fc.array(message, { maxLength: 12 }), fc.nat(12), (items, cut) => {
+  await fc.assert(fc.property(fc.array(message, { maxLength: 12 }), fc.nat(12), (items, cut) => {
     const expected = new Map<string, unknown>();
     for (const { key, value } of items) {
       if (value === null) expected.delete(key);
@@ -153,7 +153,7 @@ Deno.test("latest-by-key equals what a client does with the same messages", () =
   }));
 });
 
-Deno.test("state-protocol equals the state that the official package makes", () => {
+Deno.test("state-protocol equals the state that the official package makes", async () => {
   const name = fc.constantFrom("a", "b", "__proto__", `"`, "7");
   const change = fc.record({
     type: name,
@@ -161,7 +161,7 @@ Deno.test("state-protocol equals the state that the official package makes", () 
     value,
     headers: fc.record({ operation: fc.constantFrom("insert", "update", "upsert", "delete") }),
   });
-  fc.assert(fc.property(fc.array(change, { maxLength: 12 }), fc.nat(12), (changes, cut) => {
+  await fc.assert(fc.property(fc.array(change, { maxLength: 12 }), fc.nat(12), (changes, cut) => {
     const expected = new MaterializedState();
     expected.applyBatch(changes as ChangeEvent[]);
     const messages = changes.map((item) => JSON.stringify(item));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as Y from "yjs";
 import { editAtRandom, looksOf, textsOf } from "../../tests/fixtures/rich_text.ts";
 import { isLong } from "../../tests/long.ts";
@@ -107,8 +107,8 @@ const edit = fc.record({
   isSynced: fc.boolean(),
 });
 
-Deno.test("yjs gives the same bytes, however messages are divided", () => {
-  fc.assert(fc.property(fc.array(edit, { maxLength: 30 }), fc.nat(30), (edits, cut) => {
+Deno.test("yjs gives the same bytes, however messages are divided", async () => {
+  await fc.assert(fc.property(fc.array(edit, { maxLength: 30 }), fc.nat(30), (edits, cut) => {
     const messages: Uint8Array[] = [];
     const authors = [1, 2, 3].map((id) => {
       const document = new Y.Doc();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as Y from "yjs";
 import { checkMessage, checkUpdate, faultOf } from "./yjs_updates.ts";
 
@@ -47,7 +47,7 @@ class ApplyingDecoder extends Y.UpdateDecoderV1 {
   }
 }
 
-Deno.test("checkUpdate() refuses exactly the damaged updates that Yjs can't decode", () => {
+Deno.test("checkUpdate() refuses exactly the damaged updates that Yjs can't decode", async () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
   const property = fc.property(fc.constantFrom(...updatesOfAllKinds()), damage, (whole, edits) => {
     const update = whole.slice();
@@ -63,7 +63,7 @@ Deno.test("checkUpdate() refuses exactly the damaged updates that Yjs can't deco
     }
   });
   const flaggedSkip = hex("0101070f2a01016d08806f63756d656e7405696e6e6572760000");
-  fc.assert(property, { numRuns: 3_000, examples: [[flaggedSkip, []]] });
+  await fc.assert(property, { numRuns: 3_000, examples: [[flaggedSkip, []]] });
 });
 
 Deno.test("checkMessage() says which update is wrong, and why", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { authFileOf } from "../../tests/fixtures/tokens.ts";
 import { parseAuthFile } from "./auth_file.ts";
@@ -123,7 +123,7 @@ Deno.test("parseAuthFile() has no limit for the number of tokens", () => {
   assert.equal(parseAuthFile(JSON.stringify({ tokens })).tokens.length, tokens.length);
 });
 
-Deno.test("parseAuthFile() only throws AuthFileError, whatever the file contains", () => {
+Deno.test("parseAuthFile() only throws AuthFileError, whatever the file contains", async () => {
   const names = ["tokens", "issuers", ...Object.keys(TOKEN), ...Object.keys(ISSUER), "__proto__"];
   const value = fc.letrec((tie) => ({
     any: fc.oneof(
@@ -136,7 +136,7 @@ Deno.test("parseAuthFile() only throws AuthFileError, whatever the file contains
   })).any;
   const text = fc.oneof(fc.string(), value.map((content) => JSON.stringify(content)));
   for (const parse of [parseAuthFile, parseKeySet]) {
-    fc.assert(fc.property(text, (content) => {
+    await fc.assert(fc.property(text, (content) => {
       try {
         parse(content);
       } catch (error) {
@@ -147,7 +147,7 @@ Deno.test("parseAuthFile() only throws AuthFileError, whatever the file contains
   }
 });
 
-Deno.test("StaticTokens.find() only finds tokens by their whole hash", () => {
+Deno.test("StaticTokens.find() only finds tokens by their whole hash", async () => {
   const hash = fc.uint8Array({ minLength: 32, maxLength: 32 });
   const text = (bytes: Uint8Array) => String.fromCharCode(...bytes);
   const permissions = {
@@ -158,7 +158,7 @@ Deno.test("StaticTokens.find() only finds tokens by their whole hash", () => {
     streams: undefined,
     expiresAtMs: undefined,
   };
-  fc.assert(fc.property(
+  await fc.assert(fc.property(
     fc.uniqueArray(hash, { selector: String, maxLength: 20 }),
     hash,
     fc.nat(255),
@@ -212,7 +212,7 @@ Deno.test("Gate.identify() never throws or accepts a random header", async () =>
       .map(([scheme, parts]) => `${scheme} ${parts.join(".")}`),
     fc.nat(40_000).map((length) => `Bearer ${"a".repeat(length)}`),
   );
-  await fc.assert(fc.asyncProperty(header, async (authorization) => {
+  await fc.assert(fc.property(header, async (authorization) => {
     const visitor = await gate.identify(new Headers({ authorization }));
     assert.match(String(visitor), /^the access token /);
   }));

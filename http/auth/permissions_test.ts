@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   ADMIN_NEED,
   BACKUP_NEED,
@@ -34,9 +34,9 @@ Deno.test("BucketPatterns.match() compares whole names, and * matches any text",
   assert.ok(new BucketPatterns(["a", "b"]).match("b"));
 });
 
-Deno.test("BucketPatterns.match() agrees with a regular expression", () => {
+Deno.test("BucketPatterns.match() agrees with a regular expression", async () => {
   const text = fc.stringMatching(/^[ab*]{0,8}$/);
-  fc.assert(fc.property(text, text, (pattern, bucket) => {
+  await fc.assert(fc.property(text, text, (pattern, bucket) => {
     const parts = pattern.split("*").map((part) => part.replaceAll("*", "\\*"));
     const expected = new RegExp(`^${parts.join("[^]*")}$`).test(bucket);
     assert.equal(new BucketPatterns([pattern]).match(bucket), expected);

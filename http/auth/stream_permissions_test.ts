@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Pattern } from "../../stream/mod.ts";
 import { isCovered, StreamPermissions } from "./stream_permissions.ts";
 
@@ -27,14 +27,14 @@ Deno.test("isCovered() is true if patterns match everything that another one can
   }
 });
 
-Deno.test("isCovered() has the same result as a test of all short paths", () => {
+Deno.test("isCovered() has the same result as a test of all short paths", async () => {
   const pattern = fc.array(fc.constantFrom("a", "b", "*", "**"), { minLength: 1, maxLength: 4 })
     .map((parts) => parts.join("/"));
   const paths = ["a", "b", "c"];
   for (let at = 0; paths.length < 3 ** 7; at++) {
     for (const segment of ["a", "b", "c"]) paths.push(`${paths[at]}/${segment}`);
   }
-  fc.assert(fc.property(fc.array(pattern, { maxLength: 3 }), pattern, (covering, wanted) => {
+  await fc.assert(fc.property(fc.array(pattern, { maxLength: 3 }), pattern, (covering, wanted) => {
     const all = covering.map((text) => new Pattern(text));
     const one = new Pattern(wanted);
     const missed = paths.find((path) => one.matches(path) && !all.some((its) => its.matches(path)));

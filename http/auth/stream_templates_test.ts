@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { parsePath, streamKeyOf } from "../../protocol/mod.ts";
 import { StreamPermissions } from "./stream_permissions.ts";
@@ -79,7 +79,7 @@ Deno.test("a claim never names a bucket with other users' streams", () => {
   assert.deepEqual(patterns, ["acme/**", "users/proxy/**"]);
 });
 
-Deno.test("no claim value ever reaches a stream outside its folder", () => {
+Deno.test("no claim value ever reaches a stream outside its folder", async () => {
   const piece = fc.oneof(
     { weight: 4, arbitrary: fc.constantFrom("kim", "lee", "users", "orgs", "17", "chat") },
     { weight: 3, arbitrary: fc.constantFrom("*", "**", "/", ".", "..", "", " ", "\\", "\0", ",") },
@@ -123,6 +123,6 @@ Deno.test("no claim value ever reaches a stream outside its folder", () => {
       if (folders.length === 0) assert.equal(permissions.prefixIn(bucket), undefined);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 2_000 });
+  await fc.assert(property, { seed: 1, numRuns: 2_000 });
   assert.ok(reached > 1_000, `only ${reached} streams were reached`);
 });

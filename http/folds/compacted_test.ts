@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { COMPACTING_FOLD } from "../../stream/mod.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
@@ -14,7 +14,7 @@ Deno.test("findCompacted() returns the rows for its offset, wherever the fold is
     tail: fc.integer({ min: 2, max: 5 }),
     position: fc.integer({ min: 2, max: 5 }),
   });
-  await fc.assert(fc.asyncProperty(fc.array(read, { minLength: 2 }), async (reads) => {
+  await fc.assert(fc.property(fc.array(read, { minLength: 2 }), async (reads) => {
     const shared = { clock: new SimClock(), recentReads: new RecentReads() };
     for (const { incarnation, tail, position } of reads) {
       const facts = { ...factsOf(), incarnation, earliest: 1, tail };

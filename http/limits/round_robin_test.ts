@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Queued, RoundRobin } from "./round_robin.ts";
 
 const item = (key: string, cost = 1): Queued => ({ key, cost, memoryBytes: 1 });
@@ -55,7 +55,7 @@ Deno.test("a queue that is full for one stream has room for other streams, then 
   }
 });
 
-Deno.test("each item comes out once, and in order within its caller and stream", () => {
+Deno.test("each item comes out once, and in order within its caller and stream", async () => {
   const name = fc.constantFrom("a", "b", "c");
   const step = fc.record({
     caller: name,
@@ -64,7 +64,7 @@ Deno.test("each item comes out once, and in order within its caller and stream",
     blocked: name,
     count: fc.nat(1),
   });
-  fc.assert(fc.property(fc.array(step, { size: "medium" }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { size: "medium" }), (steps) => {
     const items = steps.map((one, at) => ({ ...one, ...item(one.key, 1 + one.cost), at }));
     const queue = new RoundRobin<typeof items[number]>(Infinity);
     const taken = items.flatMap((one) => {

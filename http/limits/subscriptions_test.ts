@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { bearer } from "../../tests/fixtures/tokens.ts";
 import { GuardedNode } from "../../tests/http/guarded_node.ts";
@@ -67,7 +67,7 @@ Deno.test("requests at the same time create as many subscriptions as the limit a
 
 Deno.test("take() keeps the limit in whatever order counts and creations end", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.scheduler(), fc.integer({ min: 1, max: 3 }), async (order, most) => {
+    fc.property(fc.scheduler(), fc.integer({ min: 1, max: 3 }), async (order, most) => {
       let own = 0;
       // A count can be out of date by the time that it arrives.
       const places = new SubscriptionSlots(() =>

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Cursor, cursorAfter, isMarked, markedCursorAfter, parseCursor } from "./cursor.ts";
 
 const EPOCH_MS = Date.UTC(2024, 9, 9);
@@ -36,10 +36,10 @@ Deno.test("parseCursor() reads cursors of other servers, and the next one is hig
 const MARK = 1_234;
 const NOW_MS = Date.UTC(2026, 11, 31);
 
-Deno.test("markedCursorAfter() is higher than any cursor, and has the mark", () => {
+Deno.test("markedCursorAfter() is higher than any cursor, and has the mark", async () => {
   const clients = fc.bigInt({ min: 0n, max: 10n ** 30n }).map((big) => parseCursor(`${big}`));
   const times = fc.integer({ min: 0, max: 2 * NOW_MS });
-  fc.assert(fc.property(clients, times, fc.maxSafeNat(), (client, wallMs, position) => {
+  await fc.assert(fc.property(clients, times, fc.maxSafeNat(), (client, wallMs, position) => {
     const cursor = markedCursorAfter(client, MARK, wallMs, position);
     assert.ok(client !== undefined && cursor > client && isMarked(cursor, MARK));
     const again = markedCursorAfter(cursor, MARK, wallMs, position);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { JsonLines } from "./json_lines.ts";
 
 const encoder = new TextEncoder();
@@ -18,13 +18,13 @@ function linesOf(json: string, lineBytes: number, pieceBytes = Infinity): string
   return [0, ...places].map((place, index) => decoder.decode(bytes.subarray(place, places[index])));
 }
 
-Deno.test("JsonLines only splits between tokens", () => {
+Deno.test("JsonLines only splits between tokens", async () => {
   const json = fc.json({ maxDepth: 3 }).map((text) => `${text},`);
   const hostile = fc.array(
     fc.string({ unit: fc.constantFrom('"', "\\", ",", ":", "[", "{", "}", " ", "a", "é") }),
   ).map((all) => `${JSON.stringify(all)},`);
   const texts = fc.array(fc.oneof(json, hostile), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       texts,
       fc.integer({ min: 1, max: 40 }),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatEventId } from "../../protocol/mod.ts";
 import { joinBytes } from "../../stream/mod.ts";
 import { patterned } from "../../tests/cold/expectations.ts";
@@ -55,11 +55,11 @@ Deno.test("dataEvent() keeps a space at the start of a line", () => {
   );
 });
 
-Deno.test("dataEvent() preserves text except for the type of line breaks", () => {
+Deno.test("dataEvent() preserves text except for the type of line breaks", async () => {
   const texts = fc.string({
     unit: fc.constantFrom("a", " ", "\n", "\r", ":", "é", "😀", "\u2028"),
   });
-  fc.assert(fc.property(texts, (text) => {
+  await fc.assert(fc.property(texts, (text) => {
     const event = dataEvent(encoder.encode(text), "text", "7");
     assert.equal(dataOf(event), text.replace(/\r\n|\r/g, "\n"));
   }));
@@ -136,10 +136,10 @@ Deno.test("dataFormOf() selects base64 for everything except text and JSON", () 
   assert.equal(dataFormOf("application/json", true), "json");
 });
 
-Deno.test("DataEvent writes the same event for all pieces", () => {
+Deno.test("DataEvent writes the same event for all pieces", async () => {
   const bytes = fc.uint8Array({ maxLength: 40 }).map((all) => all.map((byte) => byte % 64));
   const forms = fc.constantFrom<DataForm>("text", "base64", "json");
-  fc.assert(fc.property(bytes, forms, fc.nat(40), fc.nat(40), (all, form, one, other) => {
+  await fc.assert(fc.property(bytes, forms, fc.nat(40), fc.nat(40), (all, form, one, other) => {
     const cuts = [Math.min(one, other, all.length), Math.min(Math.max(one, other), all.length)];
     // The caller never splits text between CR and LF.
     if (form === "text" && cuts.some((cut) => all[cut - 1] === 13 && all[cut] === 10)) return;
@@ -159,9 +159,9 @@ Deno.test("joinBytes([]) joins two arrays", () => {
   assert.equal(textOf(joinBytes([encoder.encode("ab"), encoder.encode("c")])), "abc");
 });
 
-Deno.test("shortEvents() gives the same bytes as the two events", () => {
+Deno.test("shortEvents() gives the same bytes as the two events", async () => {
   const values = fc.array(fc.jsonValue({ stringUnit: anyCharacter }), { minLength: 1 });
-  fc.assert(fc.property(values, fc.boolean(), (messages, closed) => {
+  await fc.assert(fc.property(values, fc.boolean(), (messages, closed) => {
     const stored = encoder.encode(messages.map((value) => `${JSON.stringify(value)},`).join(""));
     const control = { nextOffset: "7", incarnation: "a1", cursor: 3, upToDate: true, closed };
     for (const form of ["json", "text", "base64"] as const) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { anyCharacter } from "../../tests/fixtures/characters.ts";
 import { textOf } from "../../tests/fixtures/commands.ts";
 import { charsetOf, incompleteTail, textAfter, TextReader, WHOLE } from "./sse_text.ts";
@@ -38,9 +38,9 @@ Deno.test("TextReader converts text to UTF-8", () => {
   assert.equal(pieces.join(""), "😀");
 });
 
-Deno.test("textAfter() preserves text except for the type of line breaks, wherever it is split", () => {
+Deno.test("textAfter() preserves text except for the type of line breaks, wherever it is split", async () => {
   const texts = fc.string({ unit: fc.constantFrom("a", "\n", "\r", "é", "€", "😀") });
-  fc.assert(fc.property(texts, fc.array(fc.nat(60)), (text, at) => {
+  await fc.assert(fc.property(texts, fc.array(fc.nat(60)), (text, at) => {
     const bytes = encoder.encode(text);
     const cuts = at.map((cut) => cut % (bytes.length + 1)).sort((a, b) => a - b);
     let end = WHOLE, from = 0, lines = "";
@@ -72,8 +72,8 @@ Deno.test("incompleteTail() counts the bytes of an incomplete character", () => 
   assert.equal(incompleteTail(new Uint8Array([0x80])), 0);
 });
 
-Deno.test("incompleteTail() finds all incomplete characters", () => {
-  fc.assert(fc.property(fc.string({ unit: anyCharacter }), fc.nat(), (text, at) => {
+Deno.test("incompleteTail() finds all incomplete characters", async () => {
+  await fc.assert(fc.property(fc.string({ unit: anyCharacter }), fc.nat(), (text, at) => {
     const bytes = encoder.encode(text);
     const cut = bytes.subarray(0, at % (bytes.length + 1));
     const whole = cut.subarray(0, cut.length - incompleteTail(cut));

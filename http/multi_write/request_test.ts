@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { anyCharacter } from "../../tests/fixtures/characters.ts";
 import { ITEMS_MAX, parseItems } from "./request.ts";
 
@@ -30,9 +30,9 @@ const request = fc.array(item, { minLength: 1, maxLength: 5 }).map((items) => {
   };
 });
 
-Deno.test("parseItems() returns the items that were encoded, whatever their bodies contain", () => {
+Deno.test("parseItems() returns the items that were encoded, whatever their bodies contain", async () => {
   for (const seed of SEEDS) {
-    fc.assert(
+    await fc.assert(
       fc.property(
         request,
         ({ items, bytes }) => assert.deepEqual(parseItems(bytes), items.map((one) => ({ ...one }))),
@@ -42,9 +42,9 @@ Deno.test("parseItems() returns the items that were encoded, whatever their bodi
   }
 });
 
-Deno.test("parseItems() refuses a request that was cut off, or has more bytes", () => {
+Deno.test("parseItems() refuses a request that was cut off, or has more bytes", async () => {
   for (const seed of SEEDS) {
-    fc.assert(
+    await fc.assert(
       fc.property(request, fc.nat(), ({ items, bytes }, place) => {
         assert.ok("error" in parseItems(Uint8Array.from([...bytes, 32])));
         // Without bodies, the end of the line is optional.
@@ -56,7 +56,7 @@ Deno.test("parseItems() refuses a request that was cut off, or has more bytes", 
   }
 });
 
-Deno.test("parseItems() only returns what HTTP could carry, after any damage", () => {
+Deno.test("parseItems() only returns what HTTP could carry, after any damage", async () => {
   const damaged = fc.tuple(request, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }))
     .map(([{ bytes }, changes]) => {
       for (const [at, byte] of changes) bytes[at % bytes.length] = byte;
@@ -70,7 +70,7 @@ Deno.test("parseItems() only returns what HTTP could carry, after any damage", (
     headers: fc.dictionary(fc.constantFrom("stream-seq", "if-match", "__proto__"), anyValue),
   }, { requiredKeys: ["path"] }).map((head) => bytesOf(JSON.stringify([head])));
   for (const seed of SEEDS) {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(damaged, odd), (bytes) => {
         const parsed = parseItems(bytes);
         if ("error" in parsed) return assert.ok((parsed.message ?? "").length < 200);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EventOffsets, HEADERS_BYTES_MAX } from "./event_offsets.ts";
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -38,13 +38,13 @@ Deno.test("EventOffsets leaves other messages as they are", () => {
   ) assert.equal(shown(message), message);
 });
 
-Deno.test("EventOffsets gives each event its end, however a message is cut", () => {
+Deno.test("EventOffsets gives each event its end, however a message is cut", async () => {
   const value = fc.jsonValue({ stringUnit: fc.constantFrom(...'"\\{}[],:é😀a') });
   const headers = fc.record({ offset: value, operation: fc.string(), other: value }, {
     requiredKeys: ["operation"],
   });
   const events = fc.array(fc.record({ key: value, headers, value }), { maxLength: 5 });
-  fc.assert(fc.property(events, fc.integer({ min: 1, max: 40 }), (events, partBytes) => {
+  await fc.assert(fc.property(events, fc.integer({ min: 1, max: 40 }), (events, partBytes) => {
     const inParts = new EventOffsets(7, String), parts: number[] = [];
     let end = 7, stored = "", expected = "";
     for (const event of events) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { STRETCH_BYTES } from "../../group/mod.ts";
 import { putObject } from "../../storage/cold/mod.ts";
 import { copySlices, sliceOf } from "../../stream/mod.ts";
@@ -419,7 +419,7 @@ Deno.test("MultipartMessages renders all messages for standard parsers", async (
     .map((text) => new TextEncoder().encode(text));
   const messages = fc.array(fc.oneof(message, tricky), { maxLength: 12 });
   const cuts = fc.array(fc.nat(500), { maxLength: 6 });
-  const property = fc.asyncProperty(messages, cuts, fc.boolean(), async (all, cut, isJson) => {
+  const property = fc.property(messages, cuts, fc.boolean(), async (all, cut, isJson) => {
     const parts = await partsOf(CONTENT_TYPE, rendered(all, cut, isJson));
     assert.deepEqual(parts[0], { contentType: "c/d", bytes: new Uint8Array(0) });
     assert.deepEqual(parts.slice(1), all.map((bytes) => ({ contentType: "a/b", bytes })));

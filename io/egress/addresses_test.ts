@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isIn, parseAddress, parseRange, specialAddress } from "./addresses.ts";
 
 function whatIs(text: string): string | undefined {
@@ -97,10 +97,10 @@ Deno.test("specialAddress() finds the IPv4 address inside", () => {
   assert.equal(innerOf("::1"), undefined);
 });
 
-Deno.test("parseAddress() reads every spelling of an IPv6 address", () => {
+Deno.test("parseAddress() reads every spelling of an IPv6 address", async () => {
   const group = fc.oneof(fc.constant(0), fc.integer({ min: 0, max: 0xffff }));
   const groups = fc.array(group, { minLength: 8, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(groups, fc.boolean(), fc.boolean(), fc.nat(8), (all, padded, dotted, at) => {
       const hex = (from: number, to?: number) =>
         all.slice(from, to).map((one) => one.toString(16).padStart(padded ? 4 : 1, "0"));

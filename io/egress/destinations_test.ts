@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SystemClock } from "../clock.ts";
 import { parseAddress, specialAddress } from "./addresses.ts";
 import { type DestinationOptions, Destinations, resolveHost } from "./destinations.ts";
@@ -159,7 +159,7 @@ const spelling = fc.record({
 
 Deno.test("Destinations.check() decides by the address, however the URL spells it", async () => {
   const resolve = () => assert.fail("an address needs no name server");
-  await fc.assert(fc.asyncProperty(spelling, async ({ value, text }) => {
+  await fc.assert(fc.property(spelling, async ({ value, text }) => {
     const url = `https://${text}/`;
     const address = parseAddress(new URL(url).hostname);
     assert.equal(address?.value, BigInt(value), text);

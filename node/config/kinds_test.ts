@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   choice,
   corsOrigin,
@@ -56,8 +56,8 @@ Deno.test("size() reads units and bare bytes", () => {
   for (const [raw, bytes] of rows) assert.equal(anySize.read(raw), bytes, String(raw));
 });
 
-Deno.test("duration() and size() take back what they write", () => {
-  fc.assert(fc.property(fc.maxSafeNat(), (value) => {
+Deno.test("duration() and size() take back what they write", async () => {
+  await fc.assert(fc.property(fc.maxSafeNat(), (value) => {
     assert.equal(anyDuration.read(anyDuration.write(value)), value);
     assert.equal(anySize.read(anySize.write(value)), value);
   }));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { editDistance, nearest } from "./unknown_names.ts";
 
 Deno.test("editDistance() counts insertions, deletions, replacements and swaps", () => {
@@ -11,9 +11,9 @@ Deno.test("editDistance() counts insertions, deletions, replacements and swaps",
   assert.equal(editDistance("", "abc"), 3);
 });
 
-Deno.test("editDistance() is the same both ways", () => {
+Deno.test("editDistance() is the same both ways", async () => {
   const word = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 6 });
-  fc.assert(fc.property(word, word, (a, b) => {
+  await fc.assert(fc.property(word, word, (a, b) => {
     assert.equal(editDistance(a, b), editDistance(b, a));
   }));
 });

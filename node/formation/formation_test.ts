@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { CallFailed } from "../../peer/mod.ts";
 import type { FormationRecord } from "../../storage/identity.ts";
 import { isLong } from "../../tests/long.ts";
@@ -513,14 +513,14 @@ Deno.test("handleCall() answers nothing to what is no question, and believes non
   ];
   for (const bytes of bad) assert.equal(await ask(bytes), 0);
   await fc.assert(
-    fc.asyncProperty(fc.nat(good.length - 1), fc.nat(255), async (at, byte) => {
+    fc.property(fc.nat(good.length - 1), fc.nat(255), async (at, byte) => {
       const bytes = good.slice();
       bytes[at] = byte;
       await ask(bytes);
     }),
     { numRuns: isLong ? 200 : 50 },
   );
-  await fc.assert(fc.asyncProperty(fc.uint8Array(), async (bytes) => void await ask(bytes)));
+  await fc.assert(fc.property(fc.uint8Array(), async (bytes) => void await ask(bytes)));
   assert.equal(node.lines.length, 1, "said once");
 });
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { WaitingMessage } from "../../stream/mod.ts";
 import { Script } from "../../stream/testing/script_test.ts";
 import { appendOf } from "../../tests/fixtures/commands.ts";
@@ -37,14 +37,14 @@ Deno.test("due() lets folders and their streams take turns, also across commands
   }
 });
 
-Deno.test("due() yields each due message once, in the order of its stream", () => {
+Deno.test("due() yields each due message once, in the order of its stream", async () => {
   const key = fc.array(fc.constantFrom("a", "a0", "a-"), { minLength: 1, maxLength: 4 })
     .map((parts) => parts.join("/"));
   const message = fc.tuple(key, fc.integer({ min: 1, max: 2 * DATE_MS }), fc.boolean());
   const byStream = (messages: WaitingMessage[]): number[] =>
     messages.sort((one, other) => one.stream.index - other.stream.index).map(({ index }) => index);
   const messages = fc.array(message, { size: "medium" });
-  fc.assert(fc.property(messages, fc.integer({ min: 1, max: 20 }), (messages, count) => {
+  await fc.assert(fc.property(messages, fc.integer({ min: 1, max: 20 }), (messages, count) => {
     const { waiting, drain } = given(messages);
     for (const isReleased of [false, true]) {
       if (isReleased) waiting.release();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Candidate, planGroups } from "./plan.ts";
 
 const none = (count: number) => Array.from({ length: count }, (): number[] => []);
@@ -49,10 +49,10 @@ Deno.test("planGroups() moves only what a new node needs, and what a lost node h
   assert(moved(after, healed) <= lost + 2, "hardly more than the lost ones");
 });
 
-Deno.test("planGroups() changes nothing the second time, whatever the nodes and groups are", () => {
+Deno.test("planGroups() changes nothing the second time, whatever the nodes and groups are", async () => {
   const zones = fc.array(fc.nat(3), { minLength: 1, maxLength: 12 });
   const voters = fc.uniqueArray(fc.integer({ min: 1, max: 14 }), { maxLength: 5 });
-  fc.assert(fc.property(
+  await fc.assert(fc.property(
     zones,
     fc.array(voters, { minLength: 1, maxLength: 40 }),
     fc.constantFrom(1, 3, 5),

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { Buckets } from "../streams/buckets.ts";
 import { Forks } from "../streams/forks.ts";
@@ -102,7 +102,7 @@ function settle(states: readonly GroupState[]): SharedTables[] {
 
 Deno.test("reconcile() makes groups agree that were backed up at different moments", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
       const states = await backUp(steps);
       const all = settle(states);
       for (const id of BUCKETS) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { pause } from "../../io/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
@@ -137,7 +137,7 @@ const request = fc.record({
 });
 
 Deno.test("whatever happens at once, streams are in a bucket that exists and that its home can delete", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(request, { minLength: 2, maxLength: 12 }),
     fc.array(fc.nat(12), { minLength: 1, maxLength: 20 }),
     async (requests, delays) => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { pause } from "../../io/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
@@ -131,7 +131,7 @@ Deno.test("a fork isn't created until its subscriptions can follow it", async ()
 });
 
 Deno.test("subscriptions hear of the streams that they name, whatever happens at once", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { minLength: 2, maxLength: 14 }),
     fc.array(fc.nat(12), { minLength: 1, maxLength: 20 }),
     async (steps, delays) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compactVerify, decodeJwt, importJWK, jwtVerify } from "jose";
 import { createSigningKey, KeyRing, replaceSigningKey } from "./keys.ts";
 import { readToken, type SubscriptionToken, writeToken } from "./tokens.ts";
@@ -17,7 +17,7 @@ const TOKEN: SubscriptionToken = {
   generation: 7,
 };
 
-Deno.test("readToken() returns what writeToken() wrote", () => {
+Deno.test("readToken() returns what writeToken() wrote", async () => {
   const token = fc.record({
     purpose: fc.constantFrom("callback" as const, "claim" as const),
     subscription: fc.string({ unit: "grapheme" }),
@@ -32,7 +32,7 @@ Deno.test("readToken() returns what writeToken() wrote", () => {
     requiredKeys: ["purpose", "subscription", "incarnation", "generation"],
     noNullPrototype: true,
   });
-  fc.assert(fc.property(token, (token) => {
+  await fc.assert(fc.property(token, (token) => {
     assert.deepEqual(readToken(keys, writeToken(keys, token), NOW_MS), { ...token });
   }));
 });
@@ -53,7 +53,7 @@ function signed(header: object, payload: unknown): string {
   return `${text}.${keys.sign(Buffer.from(text))}`;
 }
 
-Deno.test("readToken() refuses everything else", () => {
+Deno.test("readToken() refuses everything else", async () => {
   const header = { alg: "EdDSA", kid: keys.kid, typ: "subscription-token" };
   const payload = ["claim", "demo/sub-1", "7f", 7];
   assert.deepEqual(readToken(keys, signed(header, payload), NOW_MS), TOKEN);
@@ -81,11 +81,13 @@ Deno.test("readToken() refuses everything else", () => {
   ];
   for (const token of wrong) assert.equal(readToken(keys, token, NOW_MS), undefined, token);
   const signedPart = `${head}.${body}`;
-  fc.assert(fc.property(fc.nat(signedPart.length - 1), fc.string({ maxLength: 3 }), (at, text) => {
-    fc.pre(text !== signedPart[at]);
-    const token = `${signedPart.slice(0, at)}${text}${signedPart.slice(at + 1)}.${signature}`;
-    assert.equal(readToken(keys, token, NOW_MS), undefined, token);
-  }));
+  await fc.assert(
+    fc.property(fc.nat(signedPart.length - 1), fc.string({ maxLength: 3 }), (at, text) => {
+      fc.pre(text !== signedPart[at]);
+      const token = `${signedPart.slice(0, at)}${text}${signedPart.slice(at + 1)}.${signature}`;
+      assert.equal(readToken(keys, token, NOW_MS), undefined, token);
+    }),
+  );
 });
 
 Deno.test("a token is a JWS, but no JWT", async () => {

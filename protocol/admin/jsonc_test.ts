@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeText, DuplicateKey, parseJsonc } from "./jsonc.ts";
 
 Deno.test("parseJsonc() allows comments and trailing commas", () => {
@@ -12,8 +12,8 @@ Deno.test("parseJsonc() doesn't change strings that look like comments or commas
   assert.deepEqual(parseJsonc(JSON.stringify(value)), value);
 });
 
-Deno.test("parseJsonc() reads JSON like JSON.parse()", () => {
-  fc.assert(fc.property(fc.json(), (text) => {
+Deno.test("parseJsonc() reads JSON like JSON.parse()", async () => {
+  await fc.assert(fc.property(fc.json(), (text) => {
     assert.deepEqual(parseJsonc(text), JSON.parse(text));
   }));
 });

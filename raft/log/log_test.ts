@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Text } from "../testing/machine.ts";
 import { command, logOf } from "../testing/member.ts";
 import { entrySize } from "./entry_size.ts";
@@ -153,12 +153,12 @@ Deno.test("restore() replaces the log, which isn't durable yet", () => {
   assert.equal(log.last, 10);
 });
 
-Deno.test("bytes and releasedBytes only count entries in memory", () => {
+Deno.test("bytes and releasedBytes only count entries in memory", async () => {
   const step = fc.tuple(
     fc.constantFrom("append", "truncate", "apply", "drop", "restore"),
     fc.nat(9),
   );
-  fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
     const log = started(1, 1);
     for (const [what, by] of steps) {
       if (what === "append") {

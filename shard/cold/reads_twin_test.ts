@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { CommandResult, Group, ReadResult } from "../../group/mod.ts";
 import { joinSlices } from "../../group/mod.ts";
 import { type Command, type LastMessages, type ReadFrom, sliceOf } from "../../stream/mod.ts";
@@ -215,7 +215,7 @@ async function follow(steps: readonly Step[], cold: typeof OWN_STORE): Promise<v
 }
 
 Deno.test("reads and forks through objects answer as if all was in memory", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { minLength: 30, maxLength: 80, size: "max" }),
     fc.boolean(),
     (steps, isOwn) => follow(steps, isOwn ? OWN_STORE : SHARED_STORE),

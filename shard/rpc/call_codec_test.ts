@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { CommandResult } from "../../group/mod.ts";
 import type { FieldsOf, QuestionName, ResultOf } from "./questions.ts";
 import { type Command, copySlices, sliceOf, type StreamFacts } from "../../stream/mod.ts";
@@ -391,8 +391,8 @@ function survives(decode: Decoder, bytes: Uint8Array): void {
   }
 }
 
-Deno.test("decoding survives any bytes", () => {
-  fc.assert(
+Deno.test("decoding survives any bytes", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
       for (const [decode] of DECODERS) survives(decode, bytes);
     }),
@@ -400,14 +400,14 @@ Deno.test("decoding survives any bytes", () => {
   );
 });
 
-Deno.test("decoding survives messages that were changed, cut or lengthened", () => {
+Deno.test("decoding survives messages that were changed, cut or lengthened", async () => {
   const change = fc.record({
     at: fc.nat(2_000),
     byte: fc.nat(255),
     cut: fc.option(fc.nat(2_000), { freq: 4 }),
     more: fc.uint8Array({ maxLength: 4 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(change, { minLength: 1, maxLength: 3 }),
       fc.nat(1_000),

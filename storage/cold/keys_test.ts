@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isStoreKey, isStorePrefix } from "../../protocol/mod.ts";
 import { checkedKey, formationPrefix, groupPrefix, objectKey, objectNameOf } from "./keys.ts";
 
@@ -13,14 +13,14 @@ Deno.test("the format of objectKey() doesn't change", () => {
   assert.equal(objectKey(most), "f/1023/9007199254740991-9007199254740991.object");
 });
 
-Deno.test("objectNameOf() parses the keys of objectKey()", () => {
+Deno.test("objectNameOf() parses the keys of objectKey()", async () => {
   const names = fc.record({
     formation: fc.stringMatching(/^[a-z0-9][a-z0-9_-]{0,40}$/),
     group: fc.nat(65_535),
     number: fc.maxSafeNat(),
     term: fc.maxSafeNat(),
   });
-  fc.assert(fc.property(names, (name) => {
+  await fc.assert(fc.property(names, (name) => {
     const key = objectKey(name);
     assert.ok(isStoreKey(key));
     assert.deepEqual(objectNameOf(key), { ...name });
@@ -42,9 +42,9 @@ Deno.test("objectNameOf() returns undefined for other keys", () => {
   for (const key of others) assert.equal(objectNameOf(key), undefined, key);
 });
 
-Deno.test("groupPrefix() is only a prefix of keys of the same group", () => {
+Deno.test("groupPrefix() is only a prefix of keys of the same group", async () => {
   const pairs = fc.tuple(fc.nat(2_000), fc.nat(2_000), fc.maxSafeNat());
-  fc.assert(fc.property(pairs, ([group, other, number]) => {
+  await fc.assert(fc.property(pairs, ([group, other, number]) => {
     const prefix = groupPrefix({ formation: "f1", group });
     assert.ok(isStorePrefix(prefix));
     const key = objectKey({ formation: "f1", group: other, number, term: 1 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { failsWith, patterned } from "../../tests/cold/expectations.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
@@ -83,7 +83,7 @@ Deno.test("the result of encodeObject() doesn't depend on how its input is split
   assert.equal(once.length, plainBytes(made));
   const cuts = fc.array(fc.nat(payload.length), { maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(cuts, async (places) => {
+    fc.property(cuts, async (places) => {
       const sorted = [0, ...places.sort((one, other) => one - other), payload.length];
       const pieces = sorted.map((from, at) => payload.subarray(from, sorted[at + 1]));
       const parts: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { failsWith, patterned } from "../../tests/cold/expectations.ts";
@@ -86,7 +86,7 @@ Deno.test("ColdReader.read() returns any range, independent of the cache", async
     { maxLength: 12 },
   );
   await fc.assert(
-    fc.asyncProperty(ranges, fc.constantFrom(0, 3 * RUN_BYTES), async (all, cacheBytesMax) => {
+    fc.property(ranges, fc.constantFrom(0, 3 * RUN_BYTES), async (all, cacheBytesMax) => {
       const options = { store, cacheBytesMax, runBytesMax: RUN_BYTES, fetchesMax: 3 };
       const reader = new ColdReader(options);
       await Promise.all(all.map(async ([offset, wanted, until]) => {

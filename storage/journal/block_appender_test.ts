@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Disk, DiskFile } from "../../io/mod.ts";
 import { newDisk, open, put, reopened } from "../../tests/fixtures/journal.ts";
 import { BLOCK_BYTES, BlockAppender } from "./block_appender.ts";
@@ -8,7 +8,7 @@ Deno.test("append() writes whole blocks, and changes no other byte", async () =>
   const near = fc.tuple(fc.nat(40), fc.integer({ min: -2, max: 2 }))
     .map(([blocks, off]) => Math.max(1, blocks * BLOCK_BYTES + off));
   const write = fc.record({ length: fc.oneof(near, fc.nat(9_000)), resumes: fc.boolean() });
-  await fc.assert(fc.asyncProperty(fc.array(write), fc.nat(9_000), async (writes, free) => {
+  await fc.assert(fc.property(fc.array(write), fc.nat(9_000), async (writes, free) => {
     const size = writes.reduce((sum, { length }) => sum + length, free);
     const stored = new Uint8Array(size), expected = new Uint8Array(size);
     const file = {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { mergeRows, type Row, TableDamaged } from "../../stream/mod.ts";
 import { compareUtf8 } from "../../stream/text.ts";
 import { encodeTable, openTable } from "../../tests/fixtures/parking.ts";
@@ -14,7 +14,7 @@ Deno.test("tables find and list the newest row of each key", async () => {
   const key = fc.array(part, { minLength: 2, maxLength: 4 }).map((parts) => parts.join("/"));
   const layer = fc.dictionary(key, fc.constantFrom(0, 60, 90, 5_000), { maxKeys: 60, size: "max" });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(layer, { maxLength: 3 }),
       key,
       fc.nat(3),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Encoder } from "cbor-x/encode";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { bodyOf, decode, type DecodedCommand, encodeHeader } from "./codec.ts";
 import { type Command, KEYS_PER_COMMAND_MAX } from "../commands.ts";
@@ -39,8 +39,8 @@ function plain(command: Command): unknown {
   return JSON.parse(JSON.stringify({ ...rest, data, lengths }));
 }
 
-Deno.test("decode() returns the command that encodeHeader() has encoded", () => {
-  fc.assert(
+Deno.test("decode() returns the command that encodeHeader() has encoded", async () => {
+  await fc.assert(
     fc.property(anyCommand(), fc.nat(2 ** 45), (command, stampMs) => {
       const decoded = decodeAll(payloadOf(command, stampMs));
       assert.equal(decoded.stampMs, stampMs);
@@ -50,9 +50,9 @@ Deno.test("decode() returns the command that encodeHeader() has encoded", () => 
   );
 });
 
-Deno.test("encodeHeader() and encodeCbor() write the same bytes as the CBOR library", () => {
+Deno.test("encodeHeader() and encodeCbor() write the same bytes as the CBOR library", async () => {
   const library = new Encoder({ useRecords: false, mapsAsObjects: true });
-  fc.assert(
+  await fc.assert(
     fc.property(anyCommand(), fc.nat(2 ** 45), (command, stampMs) => {
       const header = encodeHeader(command, stampMs);
       const cbor = header.slice(2, 2 + (header[0] ?? 0) * 256 + (header[1] ?? 0));

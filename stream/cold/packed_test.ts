@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { copySlices, newSlab, sliceOf, StreamLog } from "../hot/log.ts";
 import { messageEnds } from "../hot/message_ends.ts";
 import {
@@ -60,8 +60,8 @@ function logOf(lengths: readonly (readonly number[])[]): Made {
   return { log, bytes: slab.bytes, boundaries, times };
 }
 
-Deno.test("unpackRange() returns the messages and data of packRange()", () => {
-  fc.assert(
+Deno.test("unpackRange() returns the messages and data of packRange()", async () => {
+  await fc.assert(
     fc.property(appends, fc.nat(), fc.nat(), (lengths, a, b) => {
       const { log, bytes, boundaries, times } = logOf(lengths);
       const first = a % (boundaries.length - 1);
@@ -82,8 +82,8 @@ Deno.test("unpackRange() returns the messages and data of packRange()", () => {
   );
 });
 
-Deno.test("mergePacked() returns the packed form of the combined range", () => {
-  fc.assert(
+Deno.test("mergePacked() returns the packed form of the combined range", async () => {
+  await fc.assert(
     fc.property(appends, fc.nat(), (lengths, a) => {
       const { log, boundaries } = logOf(lengths);
       const end = log.end, middle = boundaries[1 + a % (boundaries.length - 1)] ?? end;
@@ -107,8 +107,8 @@ Deno.test("decodeRow() rejects message lengths for another size", () => {
   assert.equal(mergePacked([{ packed: new Uint8Array(3), rowBytes: 1, firstMs: 0 }]), undefined);
 });
 
-Deno.test("StreamLog.takeBefore() splits a log at any end of a message", () => {
-  fc.assert(
+Deno.test("StreamLog.takeBefore() splits a log at any end of a message", async () => {
+  await fc.assert(
     fc.property(appends, fc.array(fc.nat(), { minLength: 1, maxLength: 4 }), (lengths, cuts) => {
       const { log, bytes, boundaries } = logOf(lengths);
       const ends = cuts.map((cut) => boundaries[1 + cut % (boundaries.length - 1)] ?? 0)
@@ -157,8 +157,8 @@ Deno.test("StreamLog.takeBefore() splits a log at any end of a message", () => {
   );
 });
 
-Deno.test("later changes to the log don't affect PackedRanges", () => {
-  fc.assert(
+Deno.test("later changes to the log don't affect PackedRanges", async () => {
+  await fc.assert(
     fc.property(appends, fc.nat(), (lengths, a) => {
       const { log, boundaries } = logOf(lengths);
       const middle = boundaries[a % boundaries.length] ?? 0;

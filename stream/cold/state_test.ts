@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { copySlices, newSlab } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
@@ -44,7 +44,7 @@ function endAll(script: Script): void {
 
 Deno.test("replicas with and without own copies have the same state, also after an import", async () => {
   const colds = fc.array(coldStep(), { minLength: 20, maxLength: 64, size: "max" });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     history(),
     colds,
     fc.nat(60),

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { objectsIn } from "./object_list.ts";
 import { coldStep, takeColdStep } from "../testing/cold_steps_test.ts";
 import { history } from "../testing/history_test.ts";
@@ -8,7 +8,7 @@ import { Script } from "../testing/script_test.ts";
 Deno.test("objectsIn() returns the objects of an export, however it is split", async () => {
   const colds = fc.array(coldStep(), { minLength: 8, maxLength: 40 });
   const sizes = fc.constantFrom(8, 100, 2000);
-  await fc.assert(fc.asyncProperty(history(), colds, sizes, async (steps, cold, pieceBytes) => {
+  await fc.assert(fc.property(history(), colds, sizes, async (steps, cold, pieceBytes) => {
     const script = new Script();
     for (const [i, { waitMs, command }] of steps.entries()) {
       script.stampMs += waitMs;

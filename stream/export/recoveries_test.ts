@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { Command } from "../commands.ts";
@@ -311,7 +311,7 @@ const step = fc.oneof(
 );
 
 Deno.test("an offset always means the same data, whatever is written, forked, trimmed or lost", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { minLength: 5, maxLength: 60, size: "max" }),
     async (steps) => {
       let life = begin();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { SINCE } from "../codec/codec.ts";
 import { sinceOf } from "../testing/since_of_test.ts";
@@ -220,7 +220,7 @@ async function checkHistories(
     /** Number of steps during each export. */
     overlap: fc.integer({ min: 2, max: 9 }),
   });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     given,
     async ({ steps, extras, feature, version, recoverAt, overlap }) => {
       const script = new Script();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { END, expectation, JSON_DEPTH_MAX, type JsonFault, normalizeJson } from "./json.ts";
 import { JsonCheck } from "./json_check.ts";
 
@@ -35,7 +35,7 @@ function bytesOf(bytes: Iterable<number>) {
   return Uint8Array.from(bytes);
 }
 
-Deno.test("JsonCheck finds the same fault as an append, wherever the blocks end", () => {
+Deno.test("JsonCheck finds the same fault as an append, wherever the blocks end", async () => {
   const noise = fc.array(fc.constantFrom(...FRAGMENTS), { maxLength: 8 })
     .map((parts) => parts.flatMap((part) => [...part]));
   const valid = fc.tuple(fc.jsonValue({ stringUnit: "binary" }), fc.nat(1))
@@ -46,7 +46,7 @@ Deno.test("JsonCheck finds the same fault as an append, wherever the blocks end"
   const cut = fc.tuple(valid, fc.nat()).map(([text, at]) => text.slice(0, at % text.length));
   const quoted = noise.map((bytes) => [0x22, ...bytes, 0x22]);
   const texts = fc.oneof(noise, valid, edited, cut, quoted);
-  fc.assert(fc.property(texts, (text) => assertAsAppend(bytesOf(text))), {
+  await fc.assert(fc.property(texts, (text) => assertAsAppend(bytesOf(text))), {
     numRuns: 3_000,
   });
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { JSON_DEPTH_MAX, normalizedBytesMax, normalizeJson, normalizeJsonInParts } from "./json.ts";
 
 const encoder = new TextEncoder();
@@ -180,8 +180,8 @@ function agree(bytes: Uint8Array): void {
   }
 }
 
-Deno.test("normalizeJson() matches JSON.parse for valid JSON", () => {
-  fc.assert(
+Deno.test("normalizeJson() matches JSON.parse for valid JSON", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.constantFrom(0, 1, 2, "\t"), (value, indent) => {
       agree(encoder.encode(JSON.stringify(value, null, indent)));
     }),
@@ -189,14 +189,14 @@ Deno.test("normalizeJson() matches JSON.parse for valid JSON", () => {
   );
 });
 
-Deno.test("normalizeJson() matches JSON.parse for damaged JSON", () => {
+Deno.test("normalizeJson() matches JSON.parse for damaged JSON", async () => {
   const pieces = [...'[]{},:"\\ \n0123.eE+-tfnu'].map((char) => char.charCodeAt(0));
   const edit = fc.record({
     at: fc.nat(),
     byte: fc.oneof(fc.constantFrom(...pieces), fc.nat(255)),
     how: fc.constantFrom("set", "insert", "cut"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.array(edit, { minLength: 1, maxLength: 3 }), (value, edits) => {
       const bytes = [...encoder.encode(JSON.stringify(value, null, 1))];
       for (const { at, byte, how } of edits) {
@@ -209,11 +209,11 @@ Deno.test("normalizeJson() matches JSON.parse for damaged JSON", () => {
   );
 });
 
-Deno.test("normalizeJson() matches JSON.parse for random tokens", () => {
+Deno.test("normalizeJson() matches JSON.parse for random tokens", async () => {
   const token = fc.constantFrom(
     ...'[ ] { } , : 1 -0 0.5 1e9 01 "a" "\\n" "\\u00" true null \n x'.split(" "),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(token, { maxLength: 8 }), (tokens) => {
       agree(encoder.encode(tokens.join("")));
     }),
@@ -221,18 +221,20 @@ Deno.test("normalizeJson() matches JSON.parse for random tokens", () => {
   );
 });
 
-Deno.test("normalizeJsonInParts() has the same result, whatever is converted in between", () => {
+Deno.test("normalizeJsonInParts() has the same result, whatever is converted in between", async () => {
   const damage = fc.constantFrom("", "", ",", "]", '"');
   const body = fc.tuple(fc.array(fc.jsonValue(), { maxLength: 30 }), fc.nat(2), fc.nat(), damage);
-  fc.assert(fc.property(body, fc.integer({ min: 1, max: 20 }), ([values, indent, n, bad], part) => {
-    const text = JSON.stringify(values, null, indent), cut = n % text.length;
-    const input = encoder.encode(text.slice(0, cut) + bad + text.slice(cut));
-    const options = { flatten: true, messagesMax: 25 };
-    const whole = new Uint8Array(3 + normalizedBytesMax(input.length)), parted = whole.slice();
-    const parts = normalizeJsonInParts(input, parted, 3, options, part);
-    let next = parts.next();
-    for (; !next.done; next = parts.next()) run('[{"a":[{}]},[[2]],3]');
-    assert.deepEqual(next.value, normalizeJson(input, whole, 3, options));
-    assert.deepEqual(parted, whole);
-  }));
+  await fc.assert(
+    fc.property(body, fc.integer({ min: 1, max: 20 }), ([values, indent, n, bad], part) => {
+      const text = JSON.stringify(values, null, indent), cut = n % text.length;
+      const input = encoder.encode(text.slice(0, cut) + bad + text.slice(cut));
+      const options = { flatten: true, messagesMax: 25 };
+      const whole = new Uint8Array(3 + normalizedBytesMax(input.length)), parted = whole.slice();
+      const parts = normalizeJsonInParts(input, parted, 3, options, part);
+      let next = parts.next();
+      for (; !next.done; next = parts.next()) run('[{"a":[{}]},[[2]],3]');
+      assert.deepEqual(next.value, normalizeJson(input, whole, 3, options));
+      assert.deepEqual(parted, whole);
+    }),
+  );
 });

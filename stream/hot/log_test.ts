@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ROW_CHUNKS } from "./chunk_row.ts";
 import { newSlab, StreamLog } from "./log.ts";
 import { messageEnds } from "./message_ends.ts";
@@ -43,14 +43,14 @@ function check({ log, ends }: LongLog, picks: readonly number[]): void {
   }
 }
 
-Deno.test("a log with many rows counts messages correctly, wherever it is split", () => {
+Deno.test("a log with many rows counts messages correctly, wherever it is split", async () => {
   const parts = fc.record({
     chunks: fc.integer({ min: 1, max: 4 * ROW_CHUNKS }),
     batch: fc.integer({ min: 1, max: 2_000 }),
     cuts: fc.array(fc.nat(), { maxLength: 4 }),
     picks: fc.array(fc.nat(), { minLength: 8, maxLength: 8 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, ({ chunks, batch, cuts, picks }) => {
       let whole = longLog(chunks, batch);
       check(whole, picks);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SortedList } from "./sorted_list.ts";
 
-Deno.test("SortedList agrees with a sorted array, across many chunks", () => {
+Deno.test("SortedList agrees with a sorted array, across many chunks", async () => {
   const run = fc.record({ adds: fc.boolean(), from: fc.nat(4_000), step: fc.nat(3) });
   const property = fc.property(fc.array(run, { maxLength: 12 }), fc.nat(4_000), (runs, from) => {
     const list = new SortedList<number>((one, other) => one - other), model = new Set<number>();
@@ -21,7 +21,7 @@ Deno.test("SortedList agrees with a sorted array, across many chunks", () => {
     const end = (item: number) => item < from + 1_500;
     assert.equal(list.count(start, end), rest.filter(end).length);
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 Deno.test("findRanked() finds what a scan finds, and looks at few items", () => {

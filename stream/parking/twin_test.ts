@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { beginExport, beginParking, mergeTables } from "../../tests/fixtures/parking.ts";
 import { isLong } from "../../tests/long.ts";
@@ -174,7 +174,7 @@ Deno.test("a state that parks its streams behaves like one that doesn't", async 
     seed: fc.nat(),
   }));
   const loading = new Set<string>();
-  const property = fc.asyncProperty(given, async ({ steps, extras, feature, upgradeAt, seed }) => {
+  const property = fc.property(given, async ({ steps, extras, feature, upgradeAt, seed }) => {
     const twins = new Twins(seed, loading), { script } = twins;
     await twins.apply({ type: "use_version", version: SINCE.parking - 1 });
     for (const [at, { waitMs, command }] of steps.entries()) {
@@ -258,7 +258,7 @@ Deno.test("a stream that retention has trimmed is parked, and follows each chang
   assert.equal(await parkedAfter(trimmed, 1), 0);
   assert.equal(await parkedAfter([...trimmed, "upgrade"], 1), 1);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.nat(4),
       fc.array(step, { minLength: 25 }),
       fc.nat(),
@@ -309,7 +309,7 @@ Deno.test("a parked stream follows when its bucket's fold is replaced, or its st
       : { type: "fold", key, ...change };
   };
   let caughtUp = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { minLength: 40 }),
     fc.nat(),
     async (steps, seed) => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { bodyOf } from "../codec/codec.ts";
 import type { Command, CreateStream } from "../commands.ts";
@@ -234,9 +234,9 @@ function checkSince(script: Script, key: string, { boundaries, times }: Plain, a
   if (isExact && from > (stream.log?.start ?? 0)) assert.equal(older, from);
 }
 
-Deno.test("GroupState.read() matches a simple model for any history", () => {
+Deno.test("GroupState.read() matches a simple model for any history", async () => {
   const reads = fc.array(fc.tuple(fc.nat(40), fc.nat(12)), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(history(), reads, (steps, asked) => {
       const script = new Script();
       const streams = new Map<string, Plain>();
@@ -260,7 +260,7 @@ Deno.test("all reads match a simple model with any flushes, repacks and upgrades
   const reads = fc.array(fc.tuple(fc.nat(40), fc.nat(12)), { minLength: 1, maxLength: 6 });
   const colds = fc.array(coldStep(), { minLength: 20, maxLength: 64, size: "max" });
   const reloads = fc.uniqueArray(fc.nat(60), { maxLength: 3 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     history(),
     colds,
     reloads,

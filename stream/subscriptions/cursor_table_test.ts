@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Backlog, Command } from "../commands.ts";
 import { newSlab, sliceOf } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -153,7 +153,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 Deno.test("the home group always learns about new events, even with lost, late or repeated messages", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const pair = new Pair();
       for (const step of steps) {
         await step(pair);
@@ -323,7 +323,7 @@ Deno.test("a group applies each change of streams once, and only after all earli
   assert.deepEqual(named(), ["bucket/a"]);
 });
 
-Deno.test("the cache for the subscriptions of a stream doesn't affect the result", () => {
+Deno.test("the cache for the subscriptions of a stream doesn't affect the result", async () => {
   const names = fc.constantFrom("a", "b", "c");
   const patterns = ["*", "**", "bucket/*", "bucket/a/**", "bucket/b", "*/c", undefined];
   const step = fc.record({
@@ -334,7 +334,7 @@ Deno.test("the cache for the subscriptions of a stream doesn't affect the result
     key: fc.constantFrom(...KEYS),
     looks: fc.boolean(),
   });
-  fc.assert(fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const { state } = new Replica(1);
     const apply = (command: Command) => state.apply(command, state.index + 1, 0);
     apply({ type: "set_bucket", bucket: "bucket", phase: "open", version: 2 });

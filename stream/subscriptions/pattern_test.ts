@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isPattern, Pattern } from "./pattern.ts";
 
 Deno.test("matches() accepts one segment for * and any number for **", () => {
@@ -29,26 +29,28 @@ Deno.test("isPattern() rejects wildcards inside of a segment, and empty segments
   }
 });
 
-Deno.test("matches() has the same result as a regular expression", () => {
+Deno.test("matches() has the same result as a regular expression", async () => {
   const segment = fc.constantFrom("a", "b", "*", "**");
   const path = fc.array(fc.constantFrom("a", "b"), { minLength: 1, maxLength: 6 });
-  fc.assert(fc.property(fc.array(segment, { minLength: 1, maxLength: 5 }), path, (parts, path) => {
-    const source = parts.map((part) =>
-      part === "**" ? "(?:[^/]+/)*" : part === "*" ? "[^/]+/" : `${part}/`
-    );
-    const expected = new RegExp(`^${source.join("")}$`).test(`${path.join("/")}/`);
-    assert.equal(new Pattern(parts.join("/")).matches(path.join("/")), expected);
-  }));
+  await fc.assert(
+    fc.property(fc.array(segment, { minLength: 1, maxLength: 5 }), path, (parts, path) => {
+      const source = parts.map((part) =>
+        part === "**" ? "(?:[^/]+/)*" : part === "*" ? "[^/]+/" : `${part}/`
+      );
+      const expected = new RegExp(`^${source.join("")}$`).test(`${path.join("/")}/`);
+      assert.equal(new Pattern(parts.join("/")).matches(path.join("/")), expected);
+    }),
+  );
 });
 
-Deno.test("matches() finds long sections of segments between two **", () => {
+Deno.test("matches() finds long sections of segments between two **", async () => {
   const section = fc.array(fc.constantFrom("a", "a", "a", "*", "b"), {
     maxLength: 100,
     size: "max",
   });
   const gap = fc.array(fc.constantFrom("a", "b"), { maxLength: 4 });
   const cases = fc.array(fc.tuple(section, gap), { minLength: 1, maxLength: 3 });
-  fc.assert(fc.property(cases, fc.nat(400), (sections, changed) => {
+  await fc.assert(fc.property(cases, fc.nat(400), (sections, changed) => {
     const parts = ["x", ...sections.flatMap(([section]) => ["**", ...section]), "**"];
     const path = ["x", ...sections.flatMap(([section, gap]) => [...gap, ...section])]
       .map((part, at) => at === changed ? "c" : part === "*" ? "b" : part);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Command, CommandOf, StreamReturn } from "../commands.ts";
 import { newSlab, sliceOf } from "../hot/log.ts";
 import type { OfferedStream, SubscriptionView } from "../outcomes.ts";
@@ -295,7 +295,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 Deno.test("each stream has one worker at a time, and the home knows of all that are free", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const given = new Given();
       const held = new Map<string, number>();
       for (const step of steps) {

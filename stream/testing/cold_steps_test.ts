@@ -4,7 +4,7 @@
  * @module
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { FlushedRange } from "../commands.ts";
 import { publishOf, repackOf } from "./cold_words_test.ts";
 import type { Script } from "./script_test.ts";

@@ -5,7 +5,7 @@
  * @module
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SINCE } from "../codec/codec.ts";
 import type { Command } from "../commands.ts";
 import { isDraft } from "../copies/drafts.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Command } from "../commands.ts";
 import { sliceOf } from "../hot/log.ts";
 import type { Body } from "../types.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { sortTail, TOMBSTONE_MS } from "./buckets.ts";
 import { Script, table } from "../testing/script_test.ts";
 
@@ -136,8 +136,8 @@ Deno.test("Buckets.bury() removes versions after an hour of group time", () => {
 
 const ascending = (one: number, other: number) => one - other;
 
-Deno.test("sortTail() sorts an array whose start is already sorted", () => {
-  fc.assert(fc.property(fc.array(fc.nat(50)), fc.array(fc.nat(50)), (first, last) => {
+Deno.test("sortTail() sorts an array whose start is already sorted", async () => {
+  await fc.assert(fc.property(fc.array(fc.nat(50)), fc.array(fc.nat(50)), (first, last) => {
     const items = [...first.sort(ascending), ...last];
     const expected = items.toSorted(ascending);
     sortTail(items, first.length, ascending);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MessageBuilder } from "../../adapters/ai/builder.ts";
 
 const START: UIMessage = { id: "a", role: "assistant", parts: [] };
@@ -30,7 +30,7 @@ const OPENING = ["1", "2", "3"].flatMap((id): UIMessageChunk[] => [
 ]);
 
 Deno.test("each snapshot equals the SDK's message, however the chunks are batched", async () => {
-  await fc.assert(fc.asyncProperty(fc.array(fc.array(runs)), async (batches) => {
+  await fc.assert(fc.property(fc.array(fc.array(runs)), async (batches) => {
     const builder = new MessageBuilder(START), chunks = [], actual = [], expected = [];
     for (const batch of [OPENING, ...batches.map((batch) => batch.flat())]) {
       await builder.add(batch);

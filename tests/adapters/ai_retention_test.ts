@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { UIMessage } from "ai";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   addedMessage,
   appendStep,
@@ -101,12 +101,12 @@ function assertEndsWith<T>(whole: readonly T[], end: readonly T[]): void {
   assert.deepEqual(end, whole.slice(Math.max(0, whole.length - end.length)));
 }
 
-Deno.test("after any cut, the rest of a log is the end of the same conversation", () => {
+Deno.test("after any cut, the rest of a log is the end of the same conversation", async () => {
   const actions = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), fc.nat()), {
     maxLength: 60,
     size: "max",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (actions) => {
       const log: ChatEvent[] = [];
       for (const [at, [action, pick]] of actions.entries()) {

@@ -6,7 +6,7 @@ import type {
   MessageFormatAdapter,
   ThreadHistoryAdapter,
 } from "@assistant-ui/react";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createThreadHistory, type ThreadEntry } from "../../adapters/assistant_ui.ts";
 import { Ursula } from "../../client/mod.ts";
 import { bundle } from "../client/bundle.ts";
@@ -129,7 +129,7 @@ Deno.test("after a reload, a thread has the same branches as the runtime had in 
   };
   const examples: [[string, number][]][] = [[[["delete", 1]]], [[["delete", 0], ["delete", 0]]]];
   const steps: fc.Arbitrary<[string, number][]> = fc.array(step, { maxLength: 6 });
-  await fc.assert(fc.asyncProperty(steps, check), { numRuns: 15, examples });
+  await fc.assert(fc.property(steps, check), { numRuns: 15, examples });
 });
 
 Deno.test("a thread loads although one of its answers was never stored", async () => {

@@ -1,7 +1,7 @@
 /** Erased and split Yjs updates lead to the same document as the originals. */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as Y from "yjs";
 import { ErasableUpdate, halvesOf } from "../../adapters/yjs/updates.ts";
 
@@ -15,7 +15,7 @@ function editor(clientID: number, gc: boolean, hasUndo: boolean) {
   return { doc, list, map, undo, queue };
 }
 
-Deno.test("editors converge when their updates are erased and split", () => {
+Deno.test("editors converge when their updates are erased and split", async () => {
   const steps = fc.array(fc.tuple(fc.constantFrom(...STEPS), fc.boolean(), fc.nat(40)), {
     maxLength: 80,
     size: "max",
@@ -50,5 +50,5 @@ Deno.test("editors converge when their updates are erased and split", () => {
     Y.applyUpdate(late.doc, Y.encodeStateAsUpdate(server.doc));
     for (const one of [anna, ben, late]) assert.deepEqual(one.doc.toJSON(), server.doc.toJSON());
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

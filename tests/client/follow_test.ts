@@ -1,7 +1,7 @@
 /** A loop over all streams that a pattern matches, with a real server. */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type FollowOptions,
   type OpenOptions,
@@ -44,7 +44,7 @@ Deno.test("follow() returns each message once and in order, wherever connections
   );
   const deeds = fc.array(deed as fc.Arbitrary<[Deed, number]>, { minLength: 30, maxLength: 100 });
   const cuts = fc.array(fc.integer({ min: 1, max: 9_000 }), { minLength: 1, maxLength: 6 });
-  const property = fc.asyncProperty(deeds, deeds, cuts, async (before, during, cuts) => {
+  const property = fc.property(deeds, deeds, cuts, async (before, during, cuts) => {
     // In the end, all get through.
     const { ursula, writer, bucket } = given([...cuts, Infinity]);
     const names = Array.from({ length: STREAMS }, (_, at) => `${bucket}/${at}`);

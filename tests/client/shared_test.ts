@@ -1,7 +1,7 @@
 /** Loops over many streams of one client share a response, and nobody notices. */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Stream, Ursula, UrsulaError } from "../../client/mod.ts";
 import { browserOptions, openSharedPage } from "../http/browser.ts";
 import { start } from "../http/client.ts";
@@ -142,7 +142,7 @@ Deno.test("each loop gets each message once and in order, wherever connections b
   );
   const deeds = fc.array(deed as fc.Arbitrary<[Deed, number]>, { minLength: 50, maxLength: 150 });
   const cuts = fc.array(fc.integer({ min: 1, max: 3_000 }), { minLength: 1, maxLength: 9 });
-  await fc.assert(fc.asyncProperty(deeds, cuts, follow), { numRuns: RUNS });
+  await fc.assert(fc.property(deeds, cuts, follow), { numRuns: RUNS });
 });
 
 async function follow(deeds: readonly [Deed, number][], cuts: readonly number[]): Promise<void> {

@@ -1,7 +1,7 @@
 /** The compiled folds of `docs/examples/`, with messages that their guides don't show. */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { InstanceMemory } from "../../folds/instance_memory.ts";
 import { ModuleReducer } from "../../folds/module_reducer.ts";
 
@@ -34,7 +34,7 @@ Deno.test("the dashboard's fold adds the numbers among other fields", () => {
   for (const [events, expected] of cases) assert.deepEqual(JSON.parse(totals(events)), expected);
 });
 
-Deno.test("the dashboard's fold agrees with JSON.parse()", () => {
+Deno.test("the dashboard's fold agrees with JSON.parse()", async () => {
   // After a name such as `\`, V8's JSON.parse() can take an escaped name for that one.
   const random = fc.string({ unit: "binary" }).filter((text) => !text.includes("\\"));
   const name = fc.oneof(fc.constantFrom("a", "ü", '"', "C:\\temp\\"), random);
@@ -44,7 +44,7 @@ Deno.test("the dashboard's fold agrees with JSON.parse()", () => {
     name,
   );
   const event = fc.dictionary(name, value);
-  fc.assert(fc.property(fc.array(event, { minLength: 1 }), fc.nat(2), (events, indent) => {
+  await fc.assert(fc.property(fc.array(event, { minLength: 1 }), fc.nat(2), (events, indent) => {
     const expected = new Map<string, number>();
     for (const [name, value] of events.flatMap(Object.entries)) {
       if (typeof value === "number") expected.set(name, (expected.get(name) ?? 0) + value);

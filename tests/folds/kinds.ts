@@ -4,7 +4,7 @@
  * @module
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as Y from "yjs";
 import { exampleModule } from "./modules.ts";
 

@@ -6,7 +6,7 @@
  */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assertStatus } from "../http/expect.ts";
 import { bind, type Binding, History, type Send, type Sending } from "./histories.ts";
 import type { Kind } from "./kinds.ts";
@@ -63,7 +63,7 @@ export async function testStates(target: Target, kind: Kind, effort: Effort): Pr
     trims: fc.boolean(),
   });
   const steps = fc.array(fc.tuple(step, fc.nat(5)), { minLength: 5, maxLength: 40, size: "max" });
-  const property = fc.asyncProperty(binding, steps, (how, all) => run(target, kind, how, all));
+  const property = fc.property(binding, steps, (how, all) => run(target, kind, how, all));
   await fc.assert(property, { numRuns: effort.runs, endOnFailure: true });
 }
 

@@ -1,7 +1,7 @@
 /** The admin API needs the scope `admin`, supports TLS, and handles any request. */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
@@ -148,7 +148,7 @@ file.test("the admin API handles any request with an error from the table", asyn
     body: fc.constantFrom("", "{", "x".repeat(10_000)),
   });
   await fc.assert(
-    fc.asyncProperty(request, async ({ method, path, query, token, body }) => {
+    fc.property(request, async ({ method, path, query, token, body }) => {
       const { port } = new URL(adminUrl());
       using connection = await RawConnection.open({ hostname: "127.0.0.1", port: Number(port) });
       const lines = [`${method} ${path}${query} HTTP/1.1`, "host: localhost"];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { batchOf } from "../fixtures/batch.ts";
 import { isLong } from "../long.ts";
 import { type Answer, fresh, freshBucket, offset, serve } from "./client.ts";
@@ -406,7 +406,7 @@ Deno.test("a batch stores the same as single appends", async () => {
     }),
   );
   await fc.assert(
-    fc.asyncProperty(kinds, async ({ type, items }) => {
+    fc.property(kinds, async ({ type, items }) => {
       const [one, many] = [await api.create(type), await api.create(type)];
       const expected: [status: number, tail: number, code?: string][] = [];
       let tail = 0;

@@ -5,7 +5,7 @@
  * @module
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { batchOf } from "../fixtures/batch.ts";
 
 /** A request as raw bytes, and what to expect of the response. */

@@ -6,7 +6,7 @@
  */
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isLong } from "../long.ts";
 import { Api, send } from "./client.ts";
 import { assertErrorShape, pause } from "./expect.ts";
@@ -57,15 +57,14 @@ file.test("the server responds to any request in time, with errors of the table,
     assert.equal(read.text, line);
   };
   let last = Promise.resolve();
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(anyRequest, { minLength: 1, maxLength: AT_ONCE_MAX }),
     (requests) => last = round(requests),
   );
   await fc.assert(property, {
     seed: SEED,
     numRuns: Number.MAX_SAFE_INTEGER,
-    interruptAfterTimeLimit: FUZZ_MS,
-    markInterruptAsFailure: false,
+    plugins: [fc.interruptAfterTimeLimit(FUZZ_MS)],
     endOnFailure: true,
   });
   // After the time limit, the last round may still be running.

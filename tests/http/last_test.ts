@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { stream } from "@durable-streams/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { partsOf } from "../fixtures/multipart.ts";
 import { isLong } from "../long.ts";
 import { type Answer, offset } from "./client.ts";
@@ -55,7 +55,7 @@ async function messagesOf(answer: Answer): Promise<string[]> {
 file.test("earlier pages return each message once, from memory, objects and forks", async () => {
   const length = fc.oneof(fc.constant(1), fc.nat({ max: 30 }), fc.constant(3_000));
   const batches = fc.array(fc.array(length, { minLength: 1, maxLength: 5 }), { maxLength: 12 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom(JSON_TYPE, TEXT),
     batches,
     batches,

@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import process from "node:process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { JWTPayload } from "jose";
 import { PERMISSIONS } from "../../http/auth/stream_permissions.ts";
 import { bearer } from "../fixtures/tokens.ts";
@@ -148,7 +148,7 @@ Deno.test("no damaged request causes an internal error, or takes longer than its
     fc.oneof({ arbitrary: fc.constant(undefined), weight: 3 }, claims),
   );
   const kinds = new Set<number>();
-  for (const [request, all, claimed] of fc.sample(round, { seed: SEED, numRuns: ROUNDS })) {
+  for (const [request, all, claimed] of await fc.sample(round, { seed: SEED, numRuns: ROUNDS })) {
     const token = claimed === undefined
       ? bearer("user")
       : { authorization: `Bearer ${await node.sign(claimed as JWTPayload)}` };

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type GivenPlane, givenPlane } from "../../../tests/fixtures/plane.ts";
 import { isLong } from "../../../tests/long.ts";
 
@@ -183,7 +183,7 @@ for (
       fc.constantFrom(0, 0, 1, 20, 700, 3_000),
     );
     const cut = fc.oneof(fc.integer({ min: 1, max: 2_000 }), fc.integer({ min: 1, max: 300_000 }));
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(deed as fc.Arbitrary<Deed>, { maxLength: 40 }),
       fc.array(cut, { minLength: 1, maxLength: 10 }),
       async (deeds, cuts) => {

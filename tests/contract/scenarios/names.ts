@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { routeOf } from "../../../http/routes.ts";
 import { bucketOf, isRegularBucketId, isReservedBucketId } from "../../../protocol/names.ts";
 import { type Route, streamKeyOf } from "../../../protocol/path.ts";
@@ -57,12 +57,14 @@ interface Kind {
   owns(name: string, route: Route): boolean;
 }
 
+const SAMPLED_STREAMS = await fc.sample(RANDOM_STREAMS, { numRuns: isLong ? 150 : 15 });
+
 const KINDS: Record<string, Kind> = {
   stream: {
     names: () => [
       ...COLLIDING_STREAMS,
       ...isLong ? BUCKETS.flatMap((bucket) => WORDS.map((word) => `${bucket}/${word}`)) : [],
-      ...fc.sample(RANDOM_STREAMS, isLong ? 150 : 15),
+      ...SAMPLED_STREAMS,
     ],
     plainName: ({ bucket }) => `${bucket}/${crypto.randomUUID()}`,
     isValid: (name) => streamKeyOf("", name) !== undefined,
