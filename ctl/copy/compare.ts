@@ -31,15 +31,20 @@ export async function compareCopy(
   // Another command may have copied more messages since we fetched the source's description. So
   // only compare up to the tail in that description.
   const tail = Math.min(copied, original.tail_position ?? Infinity);
+  const copy = ursulaStream(target.remote, name, present);
   const isSame = present.tail_position >= tail &&
-    await hasSameMessages(source, ursulaStream(target.remote, name, present), tail, isExact);
+    await hasSameMessages(source, copy, tail, isExact);
   if (!isSame) throw new Conflict("its messages differ from those in the source");
   if (checksPolicy) {
     // Other servers show no sizes and times. Their messages are as old as the copy.
     const oldest_ms = present.first_position > original.first_position
       ? present.created_ms
       : undefined;
-    checkPolicy({ tail_position: tail, oldest_ms, ...original }, present);
+    const description = { tail_position: tail, oldest_ms, ...original };
+    // Nor do they show where messages end, so the copy's boundaries count.
+    const read: SourceStream["read"] = (offset) =>
+      isExact ? source.read(offset) : copy.read(present.first_offset);
+    await checkPolicy({ description, read }, present);
   }
   const isBehind = original.tail_position === undefined
     ? (progress?.offset ?? "") < original.tail_offset

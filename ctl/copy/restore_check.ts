@@ -24,17 +24,17 @@ export async function checkRestore(
   let hasFold = false;
   await job.forEach(async ({ name }) => {
     isEmpty = false;
-    const { description } = (await source.open(name)).stream ?? {};
-    if (mayDelete || !description || description.has_wakes) return;
-    const isTrimmed = isTrimmedBy(description, bucket, retention);
-    if (!isTrimmed && deletingLimit(description, bucket, retention) === undefined) return;
+    const { stream } = await source.open(name);
+    if (mayDelete || !stream || stream.description.has_wakes) return;
+    const isTrimmed = await isTrimmedBy(stream, bucket, retention);
+    if (!isTrimmed && await deletingLimit(stream, bucket, retention) === undefined) return;
     const { stream: present } = await target.describe(renaming.targetOf(name));
     if (present?.tail_position && (!overwrites || noteOf(present).run === run)) return;
     affected.add(`/${renaming.targetOf(name)}`);
-    const limit = deletingLimit(description, bucket, "drop");
+    const limit = await deletingLimit(stream, bucket, "drop");
     if (limit !== undefined) ofBucket.add(limit);
     hasFold ||= isTrimmed;
-    isOwn ||= deletingLimit(description, {}, retention) !== undefined;
+    if (await deletingLimit(stream, {}, retention) !== undefined) isOwn = true;
   });
   if (isEmpty) {
     const below = from.isStream ? `; for the streams below it, use ${shellWord(`${from}/`)}` : "";

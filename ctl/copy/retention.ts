@@ -6,7 +6,7 @@
 
 import { type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
 import { isJsonType } from "./pieces.ts";
-import { Conflict, type SourceDescription } from "./source.ts";
+import { Conflict, type SourceDescription, type SourceStream } from "./source.ts";
 
 /**
  * - `source`: use the source's limits
@@ -17,6 +17,9 @@ export type RetentionRule = "source" | "longer" | "drop";
 
 /** The retention of a stream or a bucket. */
 export type Limits = Pick<CopiedSettings, "max_age" | "max_bytes">;
+
+/** A stream that is to be copied. It is only read if its description isn't enough. */
+type Candidate = Pick<SourceStream, "description" | "read">;
 
 /**
  * Returns the retention limits to set on the copied stream itself. A limit is undefined if the
@@ -41,11 +44,12 @@ export function ownLimitsOf(
  * Returns the retention limit, if any, that would delete some of a stream's messages as soon as
  * they are copied.
  */
-export function deletingLimit(
-  source: SourceDescription,
+export async function deletingLimit(
+  stream: Candidate,
   bucket: Limits,
   rule: RetentionRule,
-): keyof Limits | undefined {
+): Promise<keyof Limits | undefined> {
+  const source = stream.description;
   const { max_age = bucket.max_age, max_bytes = bucket.max_bytes } = ownLimitsOf(
     source,
     bucket,
@@ -56,22 +60,35 @@ export function deletingLimit(
   // A stream can be slightly larger than its `max_bytes` allows. So the size only counts if the
   // copy gets another limit than the source has.
   const isLower = max_bytes !== undefined && max_bytes !== source.max_bytes;
-  return isLower && tail_position - first_position > max_bytes ? "max_bytes" : undefined;
+  const size = tail_position - first_position;
+  // The size limit never deletes the newest message.
+  return isLower && size > max_bytes && await firstLengthOf(stream) < size
+    ? "max_bytes"
+    : undefined;
+}
+
+/** Returns the length of a stream's oldest message, or 0 if it has none. */
+async function firstLengthOf(stream: Candidate): Promise<number> {
+  for await (const { lengths: [length] } of stream.read(stream.description.first_offset)) {
+    if (length !== undefined) return length;
+  }
+  return 0;
 }
 
 /** Whether a copy inherits a fold with `trim` from `bucket` that deletes its messages at once. */
-export function isTrimmedBy(
-  source: SourceDescription,
+export async function isTrimmedBy(
+  stream: Candidate,
   bucket: CopiedSettings,
   rule: RetentionRule,
-): boolean {
+): Promise<boolean> {
+  const source = stream.description;
   const { fold } = bucket, { content_type, first_position, tail_position = 0 } = source;
   if (!fold?.trim || source.fold !== undefined) return false;
   // Of the built-in folds, only `yjs` is for streams that aren't JSON.
   if (fold.builtin && (fold.builtin === "yjs") === isJsonType(content_type)) return false;
   // Before retention deletes a message, the fold stores its state, and so deletes all of them.
   return tail_position - first_position >= fold.snapshot_every ||
-    deletingLimit(source, bucket, rule) !== undefined;
+    await deletingLimit(stream, bucket, rule) !== undefined;
 }
 
 /**
@@ -80,15 +97,17 @@ export function isTrimmedBy(
  * @param target the settings of the target's bucket, or of the finished copy
  * @throws {Conflict}
  */
-export function checkPolicy(source: SourceDescription, target: CopiedSettings): void {
+export async function checkPolicy(stream: Candidate, target: CopiedSettings): Promise<void> {
+  const source = stream.description;
+  if (source.has_wakes) return;
   const added = (name: keyof Limits): number | undefined =>
     source[name] === undefined ? target[name] : undefined;
   const limits = { max_age: added("max_age"), max_bytes: added("max_bytes") };
-  const limit = deletingLimit(source, limits, "drop");
+  const limit = await deletingLimit(stream, limits, "drop");
   const policy = limit
     ? { max_age: "maximum age", max_bytes: "maximum size" }[limit]
-    : isTrimmedBy(source, target, "source") && "fold with trim";
-  if (!policy || source.has_wakes) return;
+    : await isTrimmedBy(stream, target, "source") && "fold with trim";
+  if (!policy) return;
   throw new Conflict(
     `the target bucket's ${policy} deletes messages that the source keeps`,
     "policy",

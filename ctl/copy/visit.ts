@@ -299,7 +299,7 @@ export class Visit {
     const { rules: { isLive, mirrors }, options: { target, isDry, wouldFollow } } = this.#job;
     if (plan.is === "create" && !isDry) await this.#job.prepareBucket(this.#listed.name);
     const checksPolicy = isLive && !mirrors && !wouldFollow && plan.is !== "leave";
-    if (checksPolicy) checkPolicy(opened.description, await target.bucketOf(this.#to));
+    if (checksPolicy) await checkPolicy(opened, await target.bucketOf(this.#to));
     if (isDry) return await this.#dryRun(plan, opened, present, planRemark);
     const options = await this.#optionsFor(plan, opened, present);
     const inputs = await this.#prepareInputs(plan, options.source, present);

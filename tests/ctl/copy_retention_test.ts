@@ -89,3 +89,20 @@ Deno.test("copy fails afterwards if it may not read the bucket that deletes its 
   await eventually(async () => await textAt(node(), "/hidden/a") === 410, "the fold has trimmed");
   assertConflict(await run(), "fold with trim");
 });
+
+Deno.test("copy accepts one message above the maximum size, because the newest one stays", async () => {
+  const large = "x".repeat(300);
+  await must(node(), "PUT", "/tiny", { "stream-max-bytes": "100" });
+  await create("/single/bytes", large, BYTES);
+  await create("/single/json", `["${large}"]`);
+  for (const flags of [["--dry-run"], [], []]) {
+    const { code, stdout, stderr } = await copy("/single", "/tiny", ...flags);
+    assert.equal(code, 0, stdout + stderr);
+  }
+  assert.equal(await textAt(node(), "/tiny/bytes"), large);
+  assert.equal(await textAt(node(), "/tiny/json"), `["${large}"]`);
+  await must(node(), "POST", "/single/bytes", BYTES, "y");
+  assertConflict(await copy("/single/bytes", "/tiny/bytes"), "maximum size");
+  await create("/single/two", `[1,"${large}"]`);
+  assertConflict(await copy("/single/two", "/tiny/two"), "maximum size");
+});
