@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { joinBytes } from "../../client/encoding/content.ts";
-import { fromFirstCharacter, isBinary } from "../binary.ts";
+import { isBinary, isBinaryAfterText } from "../binary.ts";
 import { isJsonType, type Piece, PIECE_BYTES } from "../copy/pieces.ts";
 import type { SourceStream } from "../copy/source.ts";
 import { CliError } from "../errors.ts";
@@ -96,7 +96,7 @@ export function maskedStream(plain: SourceStream, secret: Secret): MaskedStream 
       const old = before.subarray(...range), masked = piece.bytes.subarray(...range);
       if (isSame(old, masked)) continue;
       if (hasJson) checkJson(old, masked, "a message");
-      matches.isInBinary ||= beginsAsBinary || isBinary(fromFirstCharacter(old), content_type);
+      matches.isInBinary ||= beginsAsBinary || isBinaryAfterText(old, content_type);
     }
     return piece;
   }
