@@ -41,6 +41,8 @@ export class ForeignPages {
   readonly #origins: readonly string[];
   /** The hosts that the options name. */
   readonly #hosts: readonly string[];
+  /** The host of `publicUrl`, unless it is an internal one, which a proxy may hide. */
+  readonly #site: string | undefined;
   /** The last `Host` that was accepted. The next request mostly has it, too. */
   #accepted = "";
   /** Likewise, the last local origin. */
@@ -52,6 +54,7 @@ export class ForeignPages {
     const own = publicUrl === undefined ? [] : [new URL(publicUrl).origin];
     this.#settings = settings;
     this.#origins = [...listed, ...own];
+    this.#site = own.filter((origin) => !isLocalOrigin(origin)).map(hostOf)[0];
     this.#hosts = [...this.#origins, ...nodeUrls].map((url) => withoutDot(hostOf(url)));
   }
 
@@ -70,7 +73,7 @@ export class ForeignPages {
    */
   refusalInApp(request: Request): Reply | undefined {
     const origin = request.headers.get("origin");
-    if (origin === null || this.#isWelcome(origin) || isPageOfApp(request, origin)) {
+    if (origin === null || this.#isWelcome(origin) || isPageOfApp(request, origin, this.#site)) {
       return undefined;
     }
     const message = isOpaque(origin) ? NO_ORIGIN : FOREIGN_TO_APP;
@@ -118,7 +121,7 @@ export class ForeignPages {
   /** Whether an origin is local, or the options name it. */
   #isWelcome(origin: string): boolean {
     if (origin === this.#local || this.#origins.includes(origin)) return true;
-    if (!isLocal(hostOf(origin)) && !hasLocalName(origin)) return false;
+    if (!isLocalOrigin(origin)) return false;
     this.#local = origin;
     return true;
   }
@@ -143,14 +146,19 @@ export class ForeignPages {
   }
 }
 
-/** Whether a server on any address would take a page for its own. */
-function isPageOfApp(request: Request, origin: string): boolean {
+/**
+ * Whether a server on any address would take a page for its own.
+ *
+ * @param ownHost the app's host, if it is known. It decides if nginx has replaced the requested one.
+ */
+function isPageOfApp(request: Request, origin: string, ownHost: string | undefined): boolean {
   const site = request.headers.get("sec-fetch-site");
   if (site !== null && site !== "cross-site") return true;
   const page = URL.parse(origin), asked = URL.parse(`http://${authorityOf(request)}`);
   if (page === null || asked === null) return false;
   // An app can give a request another URL, so the browser's host may be in either place.
   if (isOnHost(page, asked) || isOnHost(page, new URL(request.url))) return true;
+  if (ownHost !== undefined && page.hostname !== ownHost) return false;
   return site === null && isRenamedByNginx(request, asked);
 }
 
@@ -172,6 +180,10 @@ function isRenamedByNginx(request: Request, { hostname }: URL): boolean {
 /** Whether an origin is that of a local file or a sandboxed frame. */
 function isOpaque(origin: string): boolean {
   return origin === "null" || origin.startsWith("file:");
+}
+
+function isLocalOrigin(origin: string): boolean {
+  return isLocal(hostOf(origin)) || hasLocalName(origin);
 }
 
 /** Whether a host is this machine, or an address in a private network. @param host as in a URL */

@@ -8,11 +8,16 @@ const CROSS_SITE = { "sec-fetch-site": "cross-site" };
 const NGINX = { connection: "close" };
 
 /** Returns a function that gives the error code for a request, or `served`. */
-function serverAt(listen: string, port = 4437, isMounted = false) {
+function serverAt(
+  listen: string,
+  port = 4437,
+  isMounted = false,
+  publicUrl = "https://public.example/streams",
+) {
   const pages = new ForeignPages({
     address: shareAddress({ hostname: listen, port }),
     corsOrigins: ["https://named.example"],
-    publicUrl: "https://public.example/streams",
+    publicUrl,
     nodeUrls: ["http://node1.example:4437"],
   });
   return (host: string, headers: Record<string, string> = {}) => {
@@ -125,13 +130,14 @@ Deno.test("ForeignPages judges an element that embeds a stream by its Referer", 
   assert.equal(onLoopback(HERE, link), "served");
 });
 
-const mounted = [serverAt("127.0.0.1", 4437, true), serverAt("::", 4437, true)];
+const LOCAL_URL = "http://127.0.0.1:8000/streams";
+const mounted = ["127.0.0.1", "::"].map((listen) => serverAt(listen, 4437, true, LOCAL_URL));
 
 Deno.test("ForeignPages in an app serves exactly the origins that some server does", () => {
   const names = ["app.example", "app.example:4437", "app.example:8080", "localhost:3000", "web"];
   const origins = [...names, "evil.example", "[2606:4700::1]"].map((host) => `http://${host}`);
   const sites = ["same-origin", "same-site"].map((site) => ({ "sec-fetch-site": site }));
-  for (const origin of [...origins, "https://named.example", "https://public.example", "null"]) {
+  for (const origin of [...origins, "https://named.example", "null"]) {
     for (const host of [...names, HERE, "[::1]:8000", "10.0.0.5:8000"]) {
       for (const more of [{}, CROSS_SITE, NGINX, { ...CROSS_SITE, ...NGINX }, ...sites]) {
         const headers = { origin, ...more };
@@ -153,5 +159,22 @@ Deno.test("ForeignPages in an app serves any Host, and its pages under a rewritt
     assert.equal(ask("ursula", { origin, host: "app.example:8000" }), "served");
     assert.equal(ask("app.example:8000", { origin, host: "10.0.0.5:3000" }), "served");
     assert.equal(ask("ursula", { origin, host: "other.example", ...NGINX }), "origin_forbidden");
+  }
+});
+
+Deno.test("ForeignPages in an app refuses other sites behind nginx if publicUrl names the site", () => {
+  const ask = serverAt("127.0.0.1", 4437, true),
+    other = { origin: "http://other.example", ...NGINX };
+  const own = ["https://public.example", "http://public.example:8080", "https://named.example"];
+  for (const host of [HERE, "upstream"]) {
+    assert.equal(ask(host, other), "origin_forbidden", host);
+    assert.equal(ask(host, { ...other, "sec-fetch-site": "same-origin" }), "served", host);
+    for (const origin of [...own, "http://localhost:5173"]) {
+      assert.equal(ask(host, { origin, ...NGINX }), "served", origin);
+    }
+  }
+  assert.equal(ask("other.example", other), "served");
+  for (const internal of [LOCAL_URL, "http://app:8000", "http://10.0.0.5", "http://app.internal"]) {
+    assert.equal(serverAt("::", 4437, true, internal)(HERE, other), "served", internal);
   }
 });
