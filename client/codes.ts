@@ -14,6 +14,7 @@ export type ServerErrorCode =
   | "SUBSCRIPTION_NOT_FOUND"
   | "TOKEN_INVALID"
   | "WEBHOOK_URL_REJECTED"
+  | "address_forbidden"
   | "backup_held"
   | "bad_request"
   | "batch_empty"

@@ -229,10 +229,8 @@ export class Bootstraps {
 function snapshotOf(state: GroupState, key: StreamKey): PublishedSnapshot | undefined {
   const snapshot = state.snapshot(key);
   if (snapshot === undefined) return undefined;
-  const { offset, contentType, number, length } = snapshot;
-  const object = state.cold.objects.get(number);
-  if (object === undefined) throw new Error("invariant: the object of a snapshot has a record");
-  return { offset, contentType, object: { number, term: object.term, length } };
+  const { offset, contentType, number, term, length } = snapshot;
+  return { offset, contentType, object: { number, term, length } };
 }
 
 /** Most bytes of messages in one chunk (a "stretch") of a bootstrap. */

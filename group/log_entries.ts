@@ -4,6 +4,7 @@ import type { EntryCopier } from "../storage/journal/entry_copier.ts";
 import { type RecordLog, ROOM_BEFORE, type StoredEntry } from "../storage/types.ts";
 import {
   bodyOf,
+  carriesObject,
   type Command,
   decode,
   decodeCbor,
@@ -146,7 +147,7 @@ export function takeCommand(payload: CommandPayload, copier: EntryCopier): Comma
   // The log may retain the entry for a long time, but doesn't need it decoded.
   const command = peekCommand(payload);
   if (2 * payload.length < payload.space.slab.bytes.length) {
-    payload.space = copier.copyPayload(payload.space);
+    payload.space = copier.copyPayload(payload.space, carriesObject(command));
     adoptBody(command, payload.space);
   }
   return command;

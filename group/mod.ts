@@ -27,11 +27,13 @@ export { Group } from "./group.ts";
 export {
   type CommandResult,
   cutSlices,
+  isSuperseded,
   isUnknown,
   joinSlices,
   type MaybePromise,
   type ReadRequest,
   type ReadResult,
+  SUPERSEDED,
   type Unavailable,
   UNKNOWN,
   unknownAsNoLeader,

@@ -50,6 +50,8 @@ export interface Unavailable {
   readonly isDirectoryGone?: boolean;
   /** Only for `overloaded`: whether the cause is a damaged table of parked streams on this node. */
   readonly isDamaged?: boolean;
+  /** Only for `overloaded`: whether a small object is gone, so that its stream must be looked up again. */
+  readonly isSuperseded?: boolean;
   /** Only for `overloaded`: the node whose memory is full, and what uses most of that memory. */
   readonly fullMemory?: { readonly node: number; readonly use: string };
 }
@@ -70,6 +72,14 @@ export const UNKNOWN: Unavailable = { unavailable: "outcome_unknown" };
 /** Whether a command may have been applied, or may still be. */
 export function isUnknown(result: CommandResult): boolean {
   return "unavailable" in result && result.unavailable === "outcome_unknown";
+}
+
+/** The result of a read of a small object that a newer snapshot or state has replaced. */
+export const SUPERSEDED: Unavailable = { unavailable: "overloaded", isSuperseded: true };
+
+/** Whether a result is {@linkcode SUPERSEDED}. */
+export function isSuperseded(result: object): boolean {
+  return "isSuperseded" in result && result.isSuperseded === true;
 }
 
 /** For a step before the caller's change: whatever its outcome was, that change wasn't applied. */

@@ -7,6 +7,7 @@ import {
   type ReadRequest,
   type ReadResult,
   type SharedBody,
+  SUPERSEDED,
   type Unavailable,
   type Watcher,
   type WireItem,
@@ -14,7 +15,15 @@ import {
 import { type Clock, type LogLine, pause, type Random } from "../io/mod.ts";
 import { FITNESS, type Fitness } from "../peer/mod.ts";
 import { isSoleVoter, type MemberId } from "../raft/mod.ts";
-import type { Command, ObjectName, StreamFacts, StreamKey } from "../stream/mod.ts";
+import {
+  carriesObject,
+  type Command,
+  isSmallObject,
+  logIndexOf,
+  type ObjectName,
+  type StreamFacts,
+  type StreamKey,
+} from "../stream/mod.ts";
 import type { GroupBackups } from "./backups/group_backups.ts";
 import type { BootstrapReads } from "./cold/bootstrap_reads.ts";
 import type { ColdTrouble } from "./cold/facts.ts";
@@ -36,6 +45,7 @@ import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
 import { MemoryGuard } from "./load/memory_guard.ts";
 import type { ProposalGate } from "./load/proposal_gate.ts";
 import { MemoryReserve } from "./load/reserve.ts";
+import { smallObjectGrowth } from "./load/small_objects.ts";
 import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
 import type { Parking } from "./parking/mod.ts";
 import { Elections } from "./replication/elections.ts";
@@ -327,6 +337,10 @@ export class Shard {
       const refusal = this.refusal(group, isSpared);
       if (refusal !== undefined) return done(refusal);
     }
+    if (leads && carriesObject(command)) {
+      const refusal = this.#refuseSmallObject(replica, command);
+      if (refusal !== undefined) return done(refusal);
+    }
     if (leads && command.type === "stage") {
       const bytesMax = this.#hot.bytesMax - (this.cold?.takenBytes ?? 0);
       const hasRoom = hasRoomForRest(this.#groups.values(), bytesMax, replica, command);
@@ -348,6 +362,17 @@ export class Shard {
     const isPlain = cold === undefined || isSpared || (command.type === "append" && !isGroupFull);
     if (isPlain) replica.propose(command, done, sharedBody);
     else cold.propose(replica, command, done, sharedBody);
+  }
+
+  /** One that frees as much as it adds is never refused. */
+  #refuseSmallObject(group: Group, command: Command): Unavailable | undefined {
+    const bytes = smallObjectGrowth(group.state, command);
+    if (bytes <= 0) return undefined;
+    const { cold } = this, refusal = this.#mayLackRoom ? this.refusal(group.id) : undefined;
+    if (refusal !== undefined) return refusal;
+    const hasRoom = cold?.takesSmallObject(group) !== false &&
+      this.#hot.admitsSmallObject(bytes, cold?.memoryBytes ?? 0);
+    return hasRoom ? undefined : { unavailable: "overloaded" };
   }
 
   get #hotBytesPerGroupMax(): number {
@@ -373,6 +398,17 @@ export class Shard {
   ): Promise<Uint8Array | Unavailable> {
     checkRange(object, offset, length);
     if (length === 0) return NOTHING;
+    if (isSmallObject(object.number)) {
+      // The reader may have learned of it from a replica that is further ahead.
+      const failure = logIndexOf(object.number) > group.state.index && await group.catchUp();
+      if (failure) return failure;
+      const found = group.state.cold.locate(object.number);
+      if (found === undefined) return SUPERSEDED;
+      if (found instanceof Uint8Array) {
+        return new Uint8Array(found.subarray(offset, offset + length));
+      }
+      [object, offset] = [found.object, found.at + offset];
+    }
     if (this.cold !== undefined) {
       return await this.cold.reads.fetch(group, object, offset, length);
     }

@@ -12,7 +12,14 @@ import { packedBytes } from "./cold/ranges.ts";
 import { COPY_INPUT } from "./copies/commands.ts";
 import type { GroupData } from "./group_data.ts";
 import { invariant, INVARIANTS } from "./invariant.ts";
-import { earliestOf, isResident, pendingOf, sizeOf, type Stream } from "./stream.ts";
+import {
+  earliestOf,
+  isResident,
+  pendingOf,
+  sizeOf,
+  type Stream,
+  wholeObjectsOf,
+} from "./stream.ts";
 
 /**
  * States above this size aren't audited after each log entry, because that would slow down tests.
@@ -92,7 +99,8 @@ function auditMessages(stream: Stream): void {
 }
 
 function auditCounters(state: GroupData, streams: readonly Stream[]): void {
-  const hotBytes = sum(streams, ({ log }) => log ? log.end - log.start : 0);
+  const hotBytes = sum(streams, ({ log }) => log ? log.end - log.start : 0) +
+    sum([...state.cold.objects.small.all()], ({ hot }) => hot?.length ?? 0);
   invariant(state.hotBytes === hotBytes, "hot bytes add up");
   invariant(state.streamBytes === sum(streams, (one) => one.footprint), "footprints add up");
   const pending = streams.filter(({ rare }) => rare?.pending !== undefined);
@@ -119,18 +127,21 @@ function auditCounters(state: GroupData, streams: readonly Stream[]): void {
 function auditObjects(state: GroupData, streams: readonly Stream[]): void {
   const { objects } = state.cold, counts = new Map<number, number>();
   const refer = (number: number, end: number): void => {
-    invariant(end <= (objects.get(number)?.length ?? -1), "a reference lies within a known object");
+    invariant(end <= (objects.lengthOf(number) ?? -1), "a reference lies within a known object");
     counts.set(number, (counts.get(number) ?? 0) + 1);
   };
   for (const stream of streams) {
-    const { log, rare } = stream;
+    const { log } = stream;
     for (let i = 0; log?.cold !== undefined && i < log.cold.count; i++) {
       const range = log.cold.range(i);
       refer(range.number, range.at + packedBytes(range));
     }
-    for (const whole of [rare?.snapshot, rare?.folded?.stored, rare?.spare, ...pendingOf(stream)]) {
-      if (whole !== undefined) refer(whole.number, whole.length);
-    }
+    for (const whole of wholeObjectsOf(stream)) refer(whole.number, whole.length);
+  }
+  for (const { number, references, length, hot, within, at } of objects.small.all()) {
+    invariant(addsUp(state, references, counts.get(number) ?? 0), "an object's references add up");
+    invariant(references > 0, "a small object ends with its last reference");
+    if (hot === undefined) refer(within, at + length);
   }
   for (const { number, references, unreferencedMs } of objects.all()) {
     invariant(addsUp(state, references, counts.get(number) ?? 0), "an object's references add up");

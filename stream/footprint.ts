@@ -36,6 +36,8 @@ const TOMBSTONE_BYTES = 180;
 const TRANSFER_BYTES = 100;
 const OBJECT_BYTES = 180;
 const RANGE_BYTES = 72;
+/** Beside the reference to the object that contains it. It stays in memory if its stream is parked. */
+const SMALL_OBJECT_BYTES = 72;
 const BUCKET_FOLD_BYTES = 400;
 
 /** Typical memory per stream, which {@linkcode streamsWorth} assumes. */
@@ -60,7 +62,7 @@ export function footprintOf(state: GroupData): Footprint {
     folds: folds.moduleBytes() + folds.modules.size * BUCKET_FOLD_BYTES +
       folds.buckets.size * BUCKET_FOLD_BYTES +
       (folds.due.size + folds.failed.size + folds.unused.size) * ENTRY_BYTES,
-    references: cold.objects.count * OBJECT_BYTES +
+    references: cold.objects.count * OBJECT_BYTES + cold.objects.small.count * SMALL_OBJECT_BYTES +
       (cold.objects.references - state.streams.parkedReferences) * RANGE_BYTES,
     later: state.waiting.bytes,
   };

@@ -81,6 +81,7 @@ export class GroupState extends GroupData {
     this.streams.isChanging = true;
     const outcome = applyCommand(this, command);
     this.streams.isChanging = false;
+    this.cold.objects.small.removeUnused();
     const isNewTerm = term !== undefined && term !== this.termStarts.at(-1)?.term;
     if (isNewTerm && this.commandVersion >= SINCE.termStarts) {
       this.termStarts = withTermStart(this.termStarts, { term, index, stampMs, previousMs });

@@ -236,6 +236,14 @@ export function pendingOf(stream: Stream): readonly StreamSnapshot[] {
   return stream.rare?.pending ?? NO_SNAPSHOTS;
 }
 
+/** Returns the objects that a stream refers to as a whole: its snapshots and stored states. */
+export function wholeObjectsOf(stream: Stream): ObjectName[] {
+  const { rare } = stream;
+  if (rare === undefined) return [];
+  return [rare.snapshot, rare.folded?.stored, rare.spare, ...pendingOf(stream)]
+    .filter((object) => object !== undefined);
+}
+
 /** Returns the total size of some snapshots. */
 export function snapshotBytesOf(snapshots: readonly StreamSnapshot[] | undefined): number {
   return snapshots?.reduce((sum, { length }) => sum + length, 0) ?? 0;

@@ -156,6 +156,9 @@ export class BackupGroupReader {
   }
 
   async #bytes(name: ObjectName, at: number, length: number): Promise<Uint8Array> {
+    const small = this.state.cold.locate(name.number);
+    if (small instanceof Uint8Array) return small.subarray(at, at + length);
+    if (small !== undefined) return await this.#bytes(small.object, small.at + at, length);
     const pinned = pinnedRange(this.state.cold, name, at, length);
     if (pinned !== undefined) return pinned;
     const { number, term, length: bytes } = name, { group } = this.state;

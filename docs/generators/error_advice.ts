@@ -90,6 +90,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_group: "Use a number below `--raft-group-count`.",
   invalid_node: "Use an id from `GET /__ursula/nodes`.",
   not_a_voter: "Choose a voter, or make the node one first.",
+  address_forbidden: "Call it from a private network, or [require tokens](security.md).",
   origin_forbidden: "Add the frontend's origin to [`--cors-origin`](security.md#cors). " +
     "A local file has no origin to add, so serve it from `http://localhost`.",
   not_leader: "Send the request to the leader.",

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Unavailable } from "../../group/mod.ts";
 import {
   CACHE_CONTROL,
   CONTENT_SECURITY_POLICY,
@@ -29,6 +30,7 @@ import {
 import { respondParts } from "../streams/bootstrap.ts";
 import { planHeaders, replyPlanOf } from "../streams/read_reply.ts";
 import { incarnationOf, parseRead } from "../streams/read_request.ts";
+import { respondCurrent } from "../streams/snapshot_pieces.ts";
 import { snapshotBytes } from "../streams/snapshots.ts";
 import { namedByContent, respondHeld } from "../transport/named_replies.ts";
 import type { CopiesContext } from "./context.ts";
@@ -77,12 +79,21 @@ export async function readParts(
  * `GET …/copy-base/{offset}`: returns what stands in for the stream's deleted messages
  * (its "base"): a snapshot, or the state of a fold.
  */
-export async function readBase(
+export function readBase(
+  context: CopiesContext,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  return respondCurrent(context.clock, () => baseReply(context, exchange, route, query));
+}
+
+async function baseReply(
   { copies, outgoing }: CopiesContext,
   { request }: Exchange,
   { key, offset }: Route,
   query: Query,
-): Promise<Reply> {
+): Promise<Reply | Unavailable> {
   const found = await copies.describe(key);
   if ("unavailable" in found) return respondFailure(found);
   const { description, object, group } = found;
@@ -96,7 +107,7 @@ export async function readBase(
   }
   const part = (at: number, length: number) => copies.read(group, object, at, length);
   const body = await snapshotBytes(outgoing, part, 0, object.length);
-  if ("unavailable" in body) return respondFailure(body);
+  if ("unavailable" in body) return body;
   return respond(200, { ...BYTES, "content-length": String(object.length) }, body);
 }
 

@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import type { Unavailable } from "../../group/mod.ts";
 import { Bootstrap } from "../../node/streams/streams.ts";
 import {
   CACHE_CONTROL,
@@ -27,7 +28,7 @@ import { BootstrapChunks } from "./bootstrap_chunks.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { MultipartMessages } from "./multipart.ts";
 import { parseRead } from "./read_request.ts";
-import { SnapshotPieces } from "./snapshot_pieces.ts";
+import { respondCurrent, SnapshotPieces } from "./snapshot_pieces.ts";
 
 /**
  * The number of random bytes in a multipart boundary. If the boundary could be guessed, a message
@@ -47,8 +48,16 @@ export async function bootstrap(
   if (query.live !== undefined) return respondError("invalid_live", {}, { message: NOT_LIVE });
   const params = parseRead(query, request.headers);
   if (typeof params === "string") return respondError(params);
-  const { incarnation } = params;
-  const isHead = request.method === "HEAD";
+  const isHead = request.method === "HEAD", { incarnation } = params;
+  return await respondCurrent(context.clock, () => beginReply(context, key, incarnation, isHead));
+}
+
+async function beginReply(
+  context: SnapshotsContext,
+  key: StreamKey,
+  incarnation: string | undefined,
+  isHead: boolean,
+): Promise<Reply | Unavailable> {
   const begun = await context.streams.bootstrap({ key, incarnation, touch: !isHead });
   if (!(begun instanceof Bootstrap)) return respondFailure(begun);
   const boundary = Buffer.from(context.random.bytes(BOUNDARY_BYTES)).toString("hex");
@@ -67,7 +76,7 @@ export async function bootstrap(
   const failure = await pieces?.fetchFirst();
   if (failure !== undefined) {
     begun.end();
-    return respondFailure(failure);
+    return failure;
   }
   const parts = new MultipartMessages(boundary, facts.contentType, facts.json);
   const first = { opening: parts.first(snapshot?.contentType ?? DEFAULT_CONTENT_TYPE), pieces };

@@ -1,4 +1,7 @@
-import type { Unavailable } from "../../group/mod.ts";
+import { isSuperseded, type Unavailable } from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import { retryWhile } from "../../node/routing/retry.ts";
+import { type Reply, respondFailure } from "../reply.ts";
 import { ownBytes } from "../transport/client_bytes.ts";
 import type { Holding, Outgoing } from "../transport/outgoing.ts";
 
@@ -10,8 +13,21 @@ const EMPTY = new Uint8Array(0);
 export type FetchBytes = (offset: number, length: number) => Promise<Uint8Array | Unavailable>;
 
 /**
+ * Responds with a snapshot. A small one is gone as soon as a newer one replaces it, so `attempt` is
+ * repeated if that happens between its lookup and its first piece.
+ */
+export async function respondCurrent(
+  clock: Clock,
+  attempt: () => Promise<Reply | Unavailable>,
+): Promise<Reply> {
+  const result = await retryWhile(clock, attempt, isSuperseded);
+  return "unavailable" in result ? respondFailure(result) : result;
+}
+
+/**
  * Fetches a range of a snapshot at a client's pace. The current piece counts as memory for
- * responses, and each is as long as the free memory allows, so no download has to be refused.
+ * responses, and each is as long as the free memory allows, so no download has to be refused. With
+ * ample memory, the first piece is all of a small snapshot, which can then be replaced unnoticed.
  */
 export class SnapshotPieces {
   readonly #outgoing: Outgoing;

@@ -53,7 +53,7 @@ import type { SnapshotsContext } from "./context.ts";
 import { markLength } from "./json_cause.ts";
 import { incarnationOf } from "./read_request.ts";
 import { readSnapshotBody } from "./snapshot_body.ts";
-import { type FetchBytes, SnapshotPieces } from "./snapshot_pieces.ts";
+import { type FetchBytes, respondCurrent, SnapshotPieces } from "./snapshot_pieces.ts";
 import { unexpectedResult } from "./write_reply.ts";
 import { contentTypeProblem, invalidJson, isMediaType } from "./write_request.ts";
 
@@ -86,12 +86,21 @@ export async function locateSnapshot(
 }
 
 /** `GET` and `HEAD …/snapshot/{offset}`: returns all or a part of it (RFC 9110 section 14). */
-export async function readSnapshot(
+export function readSnapshot(
   context: SnapshotsContext,
   { request }: Exchange,
   route: Route,
   query: Query,
 ): Promise<Reply> {
+  return respondCurrent(context.clock, () => snapshotReply(context, request, route, query));
+}
+
+async function snapshotReply(
+  context: SnapshotsContext,
+  request: HttpRequest,
+  route: Route,
+  query: Query,
+): Promise<Reply | Unavailable> {
   const offset = parseSnapshotOffset(route.offset);
   if (offset === undefined) return respondSnapshotError("invalid_offset");
   const found = await find(context, request, route, query, route.offset);
@@ -130,7 +139,7 @@ export async function readSnapshot(
     from,
     to,
   );
-  if ("unavailable" in body) return respondFailure(body);
+  if ("unavailable" in body) return body;
   return respond(range === undefined ? 200 : 206, headers, body);
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
 import { outOfMemory } from "../../folds/memory.ts";
-import { type Command, factsOf, LETTER_RETENTION_MS, SINCE } from "../../stream/mod.ts";
+import { type Command, factsOf, LETTER_RETENTION_MS } from "../../stream/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";

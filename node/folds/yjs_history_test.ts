@@ -6,7 +6,7 @@ import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
 import { createObject } from "../../shard/mod.ts";
-import { SnapshotGroup } from "../streams/stream_snapshots.ts";
+import { SnapshotGroup } from "../streams/snapshot_group.ts";
 import { FoldDriver } from "./driver.ts";
 import { foldOf } from "./folded_streams.ts";
 
@@ -43,8 +43,9 @@ async function given() {
     length: 3,
     bytesSource: "sender",
     bytes: () => ({ parts: () => [bytesOf("OLD")] }),
-    command: (object) => ({
+    command: (object, body) => ({
       type: "store_state",
+      body,
       object,
       ...of,
       fold: version,

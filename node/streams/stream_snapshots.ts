@@ -1,6 +1,5 @@
 import {
   type CommandResult,
-  type MaybePromise,
   type ReadResult,
   type Unavailable,
   unknownAsNoLeader,
@@ -9,15 +8,16 @@ import type { Clock } from "../../io/mod.ts";
 import {
   type ColdTier,
   createObject,
+  fitsIntoCommand,
   type GroupAccess,
   groupOf,
-  type NewObjectName,
-  type ObjectGroup,
 } from "../../shard/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
 import {
-  type Command,
+  type Body,
   cutBefore,
+  DRY_RUN_OBJECT,
+  hasPassedDryRun,
   type ObjectName,
   type PublishSnapshot,
   type Refusal,
@@ -25,14 +25,8 @@ import {
   type StreamKey,
   type StreamSnapshot,
 } from "../../stream/mod.ts";
-import { submitUntilKnown } from "../routing/retry.ts";
 import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
-
-/**
- * The name of an object that doesn't exist. Publishing it as a snapshot is a dry run: all checks
- * are made, but the command can't succeed.
- */
-const NO_OBJECT: ObjectName = { number: 0, term: 0, length: 0 };
+import { SnapshotGroup } from "./snapshot_group.ts";
 
 /** The part of a shard's limit for hot data that a snapshot can fill. The rest is for overhead. */
 const HOT_PART = 63 / 64;
@@ -131,91 +125,60 @@ export class StreamSnapshots {
 
   /** PUT of a snapshot. */
   async publish(publication: Publication): Promise<Exclude<CommandResult, Moved>> {
-    // Validate with a dry run before any bytes are replicated. The real command checks again.
-    const { group, result } = await this.#dryRun(publication);
-    if (!isCondemned(result)) return result;
-    const { key, offset } = publication;
-    const found = await this.#access.read(group, { key, from: "now", maxBytes: 0, touch: false });
-    if ("unavailable" in found) return found;
-    // Refuse a snapshot whose state includes messages that a recovery has lost. The command itself
-    // would accept it, and move it back to the offset where the recovery cut the stream.
-    if ("plan" in found && cutBefore(found.plan.facts.gaps, offset) !== undefined) {
-      return { refused: "snapshot_beyond_tail", facts: found.plan.facts };
-    }
-    // If the shared store is failing on this node, the upload would hang. Fail at once, so that
-    // the client can try another node.
-    if (this.#tier?.store.isShared && this.#failsHere()) return STORE_UNAVAILABLE;
+    const { key } = publication;
+    let result = await this.#publishIn(groupOf(key, this.#access.groupCount), publication);
+    if (isStreamMissing(result)) result = await findLink(this.#access, this.#clock, key) ?? result;
+    if (isMoved(result)) result = await this.#publishIn(result.target, publication);
+    return isMoved(result) ? NOT_FOUND : result;
+  }
+
+  async #publishIn(id: number, publication: Publication): Promise<CommandResult> {
+    const { length, pieces } = publication,
+      group = new SnapshotGroup(id, this.#access, this.#clock);
+    const isSmall = await fitsIntoCommand(group, length);
+    if (typeof isSmall === "object") return isSmall;
+    const obstacle = isSmall ? undefined : await this.#checkUpload(group, publication);
+    if (obstacle !== undefined) return obstacle;
     try {
-      const made = await createObject(
-        { tier: this.#tier, clock: this.#clock },
-        new SnapshotGroup(group, this.#access, this.#clock),
-        {
-          length: publication.length,
-          bytesSource: "sender",
-          bytes: () => ({ parts: () => publication.pieces }),
-          command: (object) => publishOf(publication, object),
-        },
-      );
-      return isMoved(made) ? NOT_FOUND : made;
+      return await createObject({ tier: this.#tier, clock: this.#clock }, group, {
+        length,
+        bytesSource: "sender",
+        bytes: () => ({ parts: () => pieces }),
+        command: (object, body) => publishOf(publication, object, body),
+      });
     } catch (error) {
       if (error instanceof ColdError) return STORE_UNAVAILABLE;
       throw error;
     }
   }
 
-  /**
-   * Submits the command without an object. The result is `condemned` if everything else is right.
-   */
-  async #dryRun(
+  /** Returns the result of a publication whose upload would be in vain. Its command checks again. */
+  async #checkUpload(
+    group: SnapshotGroup,
     publication: Publication,
-  ): Promise<{ readonly group: number; readonly result: Exclude<CommandResult, Moved> }> {
-    const command = publishOf(publication, NO_OBJECT);
-    let group = groupOf(publication.key, this.#access.groupCount);
-    let result = await submitUntilKnown(this.#access, this.#clock, group, command);
-    if (isStreamMissing(result)) {
-      result = await findLink(this.#access, this.#clock, publication.key) ?? result;
+  ): Promise<CommandResult | undefined> {
+    const checked = await group.submit(publishOf(publication, DRY_RUN_OBJECT));
+    if (!hasPassedDryRun(checked)) return unknownAsNoLeader(checked);
+    const { key, offset } = publication;
+    const found = await this.#access.read(group.id, {
+      key,
+      from: "now",
+      maxBytes: 0,
+      touch: false,
+    });
+    if ("unavailable" in found) return found;
+    // Before command version 24, `planPublish()` accepts an offset that a recovery has lost.
+    if ("plan" in found && cutBefore(found.plan.facts.gaps, offset) !== undefined) {
+      return { refused: "snapshot_beyond_tail", facts: found.plan.facts };
     }
-    if (isMoved(result)) {
-      group = result.target;
-      result = await submitUntilKnown(this.#access, this.#clock, group, command);
-    }
-    if (isMoved(result)) return { group, result: NOT_FOUND };
-    return { group, result: unknownAsNoLeader(result) };
+    // If the shared store is failing on this node, the upload would hang. Fail at once, so that
+    // the client can try another node.
+    return this.#tier?.store.isShared && this.#failsHere() ? STORE_UNAVAILABLE : undefined;
   }
 }
 
-/** Represents a group while this node, leader or not, uploads a StreamSnapshot for it. */
-export class SnapshotGroup implements ObjectGroup {
-  readonly id: number;
-  private readonly access: GroupAccess;
-  private readonly clock: Clock;
-
-  constructor(
-    id: number,
-    access: GroupAccess,
-    clock: Clock,
-  ) {
-    this.id = id;
-    this.access = access;
-    this.clock = clock;
-  }
-
-  name(): MaybePromise<NewObjectName | Unavailable> {
-    return this.access.ask(this.id, "object", {});
-  }
-
-  /** Submits a command, and retries after an unknown outcome. */
-  submit(command: Command): Promise<CommandResult> {
-    return submitUntilKnown(this.access, this.clock, this.id, command);
-  }
-}
-
-function publishOf(publication: Publication, object: ObjectName): PublishSnapshot {
+function publishOf(publication: Publication, object: ObjectName, body?: Body): PublishSnapshot {
   const { key, incarnation, offset, contentType, digest, isCopied } = publication;
   const byClient = isCopied ? undefined : true;
-  return { type: "publish", key, incarnation, offset, contentType, object, digest, byClient };
-}
-
-function isCondemned(result: CommandResult): boolean {
-  return "ok" in result && result.ok === "condemned";
+  return { type: "publish", key, incarnation, offset, contentType, object, digest, byClient, body };
 }

@@ -4,8 +4,10 @@ import { unlessAborted } from "../../storage/cold/mod.ts";
 import {
   finishedStreams,
   type FlushOptions,
+  rangeNameOf,
   type StreamKey,
   streamsWorth,
+  wholeObjectsOf,
 } from "../../stream/mod.ts";
 import { FLUSH_FROM, type HotBytes } from "../load/hot_bytes.ts";
 import type { ColdJob } from "./jobs.ts";
@@ -93,13 +95,18 @@ export class Flusher implements ColdJob {
   }
 
   /**
-   * Flushes the current hot data of one stream, even if it isn't due, and nothing else of the
+   * Flushes the current hot data of one stream, with its small objects, even if it isn't due, and nothing else of the
    * group. Returns how much that was, and why it ended.
    */
   async flushNow(group: Group, key: StreamKey, limitMs: number): Promise<FlushedNow> {
     const { clock, tier: { setup } } = this.#parts;
     const untilMs = clock.monotonicMs() + limitMs;
-    const options = { maxBytes: setup.flushMaxBytes, skips: (other: StreamKey) => other !== key };
+    const stream = group.state.streams.peek(key), objects = stream ? wholeObjectsOf(stream) : [];
+    const keys = new Set([key, ...objects.map(({ number }) => rangeNameOf(number).key)]);
+    const options = {
+      maxBytes: setup.flushMaxBytes,
+      skips: (other: StreamKey) => !keys.has(other),
+    };
     for (let bytes = 0;;) {
       while (this.#flushes.has(group.id) && !this.#stopped && clock.monotonicMs() < untilMs) {
         await pause(clock, FLUSH_POLL_MS);
@@ -170,7 +177,7 @@ export class Flusher implements ColdJob {
     if (!group.leads || this.#flushes.has(id) || this.#flushes.size >= setup.flushesMax) return;
     const { hot } = state.cold, least = streamsWorth(state, FINISHED_PART);
     if (hot.size < least || clock.monotonicMs() < (this.#finishedMs.get(id) ?? 0)) return;
-    const keys = finishedStreams(hot.streams(), nowMs);
+    const keys = finishedStreams(hot.items(), nowMs);
     if (keys.size < least) {
       return void this.#finishedMs.set(id, clock.monotonicMs() + FINISHED_CHECK_MS);
     }

@@ -19,6 +19,8 @@ import type { ColdParts } from "./tier.ts";
 
 /** How often groups are checked for new objects. */
 const CHECK_MS = 1_000;
+/** A check goes through all objects of a group, so the next one waits this long for each. */
+const PAUSE_MS = { perObject: 100, max: 50_000 };
 /** Delay before the store is asked again after a failure, or for objects that it didn't have. */
 const AGAIN_MS = 60_000;
 
@@ -37,7 +39,7 @@ interface GroupSizes {
 export class ObjectSizes {
   readonly #groups = new Map<number, GroupSizes>();
 
-  /** Returns the stored bytes of a group's objects. The value can be a few seconds old. */
+  /** Returns the stored bytes of a group's objects. The value can be a minute old. */
   totalOf(group: number): number {
     return this.#groups.get(group)?.total ?? 0;
   }
@@ -75,11 +77,20 @@ export class ObjectSizes {
   }
 }
 
+/** The last time that a group's objects were measured. */
+interface Visit {
+  /** A fingerprint of the objects. */
+  readonly objects: string;
+  /** When to measure again if they have changed, and if they haven't. */
+  readonly earliestMs: number;
+  readonly dueMs: number;
+}
+
 /** Updates {@linkcode ObjectSizes}. Asks the store about objects that other nodes have written. */
 export class SizeSurvey extends GroupJob {
   readonly #parts: ColdParts;
-  /** For each group, a fingerprint of its objects at the last visit, and when to check again. */
-  readonly #visits = new Map<number, { readonly objects: string; readonly dueMs: number }>();
+  /** For each group, its last visit. */
+  readonly #visits = new Map<number, Visit>();
 
   constructor(parts: ColdParts) {
     super({ name: "measuring cold objects", firstMs: 0, everyMs: CHECK_MS, ...parts });
@@ -92,7 +103,7 @@ export class SizeSurvey extends GroupJob {
     const objects = `${cold.objects.added} ${cold.objects.count} ${cold.pinnedBytes}`;
     const last = this.#visits.get(group.id);
     const nowMs = clock.monotonicMs();
-    if (last?.objects === objects && nowMs < last.dueMs) return;
+    if (last && nowMs < (last.objects === objects ? last.dueMs : last.earliestMs)) return;
     const scope = { formation, group: group.id };
     let unknown = sizes.update(group).map((name) => ({ ...scope, ...name }));
     if (unknown.length > 0) {
@@ -108,6 +119,7 @@ export class SizeSurvey extends GroupJob {
     }
     this.#visits.set(group.id, {
       objects,
+      earliestMs: nowMs + Math.min(cold.objects.count * PAUSE_MS.perObject, PAUSE_MS.max),
       dueMs: unknown.length > 0 ? nowMs + AGAIN_MS : Infinity,
     });
   }

@@ -1,13 +1,14 @@
-import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
+import type { CommandResult, Group, SharedBody, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import type {
-  ColdPiece,
-  ColdRange,
-  Command,
-  CreateStream,
-  ForkProof,
-  Outcome,
-  PublishSnapshot,
+import {
+  type ColdPiece,
+  type ColdRange,
+  type Command,
+  type CreateStream,
+  type ForkProof,
+  type Outcome,
+  type PublishSnapshot,
+  withOwnBody,
 } from "../../stream/mod.ts";
 import type { ColdReads } from "./reads.ts";
 
@@ -54,25 +55,26 @@ export class Proofs {
    * Proposes a command. If the outcome is that it needs a proof, nothing was applied, and it is
    * proposed again with one.
    */
-  propose(group: Group, command: Provable, done: (result: CommandResult) => void): void {
-    this.#propose(group, command, PROOFS_MAX, done);
-  }
-
-  #propose(
+  propose(
     group: Group,
     command: Provable,
-    left: number,
     done: (result: CommandResult) => void,
+    sharedBody?: SharedBody,
+    left: number = PROOFS_MAX,
   ): void {
-    group.propose(command, (result) => {
+    /** The log takes over the memory of a shared body. A result that comes at once has no entry. */
+    let unusedBody = sharedBody;
+    group.propose(withOwnBody(command), (result) => {
       if (!("ok" in result) || result.ok !== "unproven") return done(result);
       if (left === 0) return done({ unavailable: "cold_unavailable" });
+      const body = unusedBody;
       this.#prove(group, command).then((found) => {
         if (!("type" in found)) return done(found);
         if (this.#reads.closed) return done({ unavailable: "stopping" });
-        this.#propose(group, found, left - 1, done);
+        this.propose(group, found, done, body, left - 1);
       });
-    });
+    }, sharedBody);
+    unusedBody = undefined;
   }
 
   /**
@@ -90,7 +92,7 @@ export class Proofs {
       const found = command.type === "create"
         ? cold.proveFork(command.fork, ends)
         : cold.proveBoundary(command.key, command.offset, ends);
-      if (found === undefined) return copyOf(command);
+      if (found === undefined) return command;
       if ("refused" in found) return found;
       if (!("wanted" in found)) return withProof(command, found);
       const { wanted } = found;
@@ -116,15 +118,5 @@ function withProof(
   found: ForkProof | { readonly incarnation: string },
 ): Provable {
   if (command.type === "publish") return { ...command, provenIn: found.incarnation };
-  return "anchor" in found
-    ? { ...copyOf(command), fork: { ...command.fork, proof: found } }
-    : copyOf(command);
-}
-
-/**
- * A copy of the command, to propose it again. After a proposal, the command's body refers to its
- * log entry.
- */
-function copyOf<C extends Provable>(command: C): C {
-  return "body" in command ? { ...command, body: command.body && { ...command.body } } : command;
+  return "anchor" in found ? { ...command, fork: { ...command.fork, proof: found } } : command;
 }

@@ -10,6 +10,7 @@
 
 import type { Group } from "../../group/mod.ts";
 import type { GroupState, StageObject } from "../../stream/mod.ts";
+import { FLUSH_FROM } from "../load/hot_bytes.ts";
 import { STAGED_AT_ONCE, STAGED_BYTES_MAX } from "./new_object.ts";
 
 /** The part of the memory beside the snapshots that stays free for appends that arrive meanwhile. */
@@ -49,7 +50,8 @@ export function stagedBytes(
  * Whether a piece and the rest of its snapshot leave room for appends. Of several snapshots, the one with the
  * most bytes in memory goes first, so they can't block each other.
  *
- * The first pieces always have room, and tell every node to flush early. A repeated piece takes none.
+ * The first pieces tell every node to flush early, so they only wait behind a backlog of snapshots. A
+ * repeated piece takes no room.
  *
  * @param groups all groups of the shard
  * @param bytesMax the limit for their hot data
@@ -61,7 +63,8 @@ export function hasRoomForRest(
   { at, object: { number } }: StageObject,
 ): boolean {
   const own = group.state.cold.objects.get(number)?.staged;
-  if (own === undefined || at < own || at < STAGED_AT_ONCE * STAGED_BYTES_MAX) return true;
+  if (own === undefined) return backlogOf(groups) <= bytesMax * FLUSH_FROM;
+  if (at < own || at < STAGED_AT_ONCE * STAGED_BYTES_MAX) return true;
   let snapshotBytes = 0, otherBytes = 0;
   for (const { id, state } of groups) {
     otherBytes += state.hotFootprint;
@@ -73,4 +76,14 @@ export function hasRoomForRest(
   }
   const leftBytes = bytesMax - snapshotBytes;
   return otherBytes + Math.min(leftBytes, snapshotBytes) * FREE_PART <= leftBytes;
+}
+
+/** Returns the bytes of the snapshots in memory, without the largest, which has waited for its room. */
+function backlogOf(groups: Iterable<Group>): number {
+  let bytes = 0, largest = 0;
+  for (const { staged } of Iterator.from(groups).flatMap(({ state }) => stagedIn(state))) {
+    bytes += staged;
+    largest = Math.max(largest, staged);
+  }
+  return bytes - largest;
 }

@@ -116,6 +116,20 @@ Deno.test("a snapshot that gets no room is refused and leaves memory, but a smal
   await clock.until(given.open.stop());
 });
 
+Deno.test("many short snapshots wait for their copies, and appends go on", async () => {
+  const given = await givenRoom();
+  given.store.hold("put");
+  const publishAll = async (): Promise<string> => {
+    for (let offset = 0;; offset++) {
+      await given.shard.submit(0, appendOf("demo/s0", "x"));
+      const outcome = await publish(given, 0, 500 * KIB, offset);
+      if (outcome !== "published") return outcome;
+    }
+  };
+  assert.equal(await besideAppends(given, publishAll()), "overloaded");
+  await given.clock.until(given.open.stop());
+});
+
 Deno.test("a large snapshot is staged and copied without pauses", async () => {
   const given = await givenCold({ store: new GivenStore(false) }), { clock, groups } = given;
   const sinceMs = clock.monotonicMs();

@@ -27,6 +27,8 @@ export class HotBytes {
   readonly #bytesMax: number;
   readonly #log: LogLine;
   #warned = false;
+  /** Bytes of the small objects that were admitted since the last check. */
+  #admittedBytes = 0;
 
   constructor(bytesMax: number, log: LogLine) {
     this.bytesMax = this.#bytesMax = bytesMax;
@@ -36,6 +38,21 @@ export class HotBytes {
   /** Whether this node refuses commands that add data to the groups that it leads. */
   get overloaded(): boolean {
     return this.bytes + this.unappliedBytes > this.bytesMax;
+  }
+
+  /**
+   * Admits a small object that adds this many bytes, unless they would take the half of the limit
+   * that is kept for appends (see `small_objects.ts`).
+   *
+   * @param storedBytes the part of `bytes` that is in a store in memory, and that no flush frees
+   */
+  admitsSmallObject(bytes: number, storedBytes: number): boolean {
+    const usedBytes = this.bytes + this.unappliedBytes + this.#admittedBytes;
+    if (usedBytes - storedBytes > this.bytesMax * FLUSH_FROM || usedBytes > this.bytesMax) {
+      return false;
+    }
+    this.#admittedBytes += bytes;
+    return true;
   }
 
   /**
@@ -50,6 +67,7 @@ export class HotBytes {
   observe(appliedBytes: number, part = 1, unappliedBytes = 0): void {
     this.bytesMax = Math.floor(this.#bytesMax * part);
     this.bytes = appliedBytes;
+    this.#admittedBytes = 0;
     this.unappliedBytes = unappliedBytes;
     const bytes = appliedBytes + unappliedBytes;
     if (this.#warned ? bytes > this.bytesMax * ROOM_AGAIN : bytes <= this.bytesMax) return;

@@ -8,7 +8,7 @@ import {
   type Watcher,
 } from "../../group/mod.ts";
 import type { Clock, LogLine, Random } from "../../io/mod.ts";
-import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
+import { isSmallObject, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import type { BootstrapReads } from "../cold/bootstrap_reads.ts";
 import type { ColdReads } from "../cold/reads.ts";
 import type { Peers } from "../rpc/peers.ts";
@@ -114,14 +114,7 @@ export class RemoteGroups {
     const id = (fields as { readonly session?: number }).session;
     if (id !== undefined) return await this.#continue(group, question, id);
     if (question === "fetch") {
-      const { object, offset, length } = fields as FieldsOf<"fetch">;
-      const found = await this.#options.objects?.()?.reads.fetchStored(
-        group,
-        object,
-        offset,
-        length,
-      );
-      if (found instanceof Uint8Array) return found as ResultOf<Q>;
+      return await this.#fetch(group, fields as FieldsOf<"fetch">) as ResultOf<Q>;
     }
     if (question === "read") {
       return await this.#ask(
@@ -157,6 +150,18 @@ export class RemoteGroups {
   close(): void {
     this.#closing.abort();
     this.#watches.close();
+  }
+
+  /** Reads an object from a shared store if possible. Only a replica knows where a small one is. */
+  async #fetch(group: number, fields: FieldsOf<"fetch">): Promise<Uint8Array | Unavailable> {
+    const { object, offset, length } = fields;
+    const objects = isSmallObject(object.number) ? undefined : this.#options.objects?.();
+    const found = await objects?.reads.fetchStored(group, object, offset, length);
+    if (found instanceof Uint8Array) return found;
+    return await this.#ask(
+      group,
+      (node) => this.#limited(node, length, () => this.replicas.ask(node, group, "fetch", fields)),
+    );
   }
 
   /** Gets the plan from another node, but reads cold data locally if possible, to save a hop. */

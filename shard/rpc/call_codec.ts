@@ -143,6 +143,7 @@ const unavailable: Field<Unavailable> = record({
   isDiskFull: optional(flag),
   isDirectoryGone: optional(flag),
   isDamaged: optional(flag),
+  isSuperseded: optional(flag),
   fullMemory: optional(record({ node: uint, use: text })),
 });
 

@@ -23,10 +23,14 @@ export class EntryCopier {
     return { index, term, kind, payload: this.copyPayload(payload) };
   }
 
-  /** Copies a payload into memory that only this group uses. */
-  copyPayload({ slab, start, end }: Slice): Slice {
+  /**
+   * Copies a payload into memory that only this group uses.
+   *
+   * @param isShortLived whether it is often dropped long before the next flush, as a snapshot is
+   */
+  copyPayload({ slab, start, end }: Slice, isShortLived: boolean = false): Slice {
     const length = end - start;
-    const copy = length > SHARED_ENTRY_BYTES_MAX
+    const copy = isShortLived || length > SHARED_ENTRY_BYTES_MAX
       ? { slab: newSlab(length), start: 0, end: length }
       : this.#shared.reserve(length);
     copy.slab.bytes.set(slab.bytes.subarray(start, end), copy.start);

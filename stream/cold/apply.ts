@@ -13,6 +13,7 @@ import type { Stream } from "../stream.ts";
 import type { COLD_COMMANDS } from "./commands.ts";
 import { bytesOfRow, rowOf } from "./packed.ts";
 import { type ColdRange, type ColdRanges, packedBytes } from "./ranges.ts";
+import { logOf, smallObjectIn } from "./small_objects.ts";
 import type { ColdState } from "./state.ts";
 
 /** Handlers of the commands for objects in cold storage. */
@@ -104,7 +105,31 @@ function streamOfRange(state: GroupData, range: FlushedRange): Stream | undefine
   return stream?.incarnation === range.incarnation ? stream : undefined;
 }
 
+/**
+ * Moves a small object into `object`, unless it is gone or has moved meanwhile.
+ *
+ * @param sources the objects that it must be in; undefined if it must be hot
+ */
+function moveSmallObject(
+  { cold }: GroupData,
+  number: number,
+  object: ObjectName,
+  at: number,
+  sources?: ReadonlySet<number>,
+): boolean {
+  const small = cold.objects.small.get(number);
+  if (small === undefined || at + small.length > object.length) return false;
+  const { hot, within } = small;
+  if (sources === undefined ? hot === undefined : !sources.has(within)) return false;
+  // mark: a small object is flushed or repacked
+  cold.objects.small.move(small, object.number, at);
+  if (hot !== undefined && cold.pinsFlushed) cold.pin(object.number, at, logOf(hot));
+  return true;
+}
+
 function flushRange(state: GroupData, object: ObjectName, range: FlushedRange): boolean {
+  const small = smallObjectIn(range);
+  if (small !== undefined) return moveSmallObject(state, small, object, range.at);
   const stream = streamOfRange(state, range);
   const log = stream?.log;
   if (stream === undefined || log === undefined || !beginsHot(log, range)) return false;
@@ -132,6 +157,8 @@ function repackRange(
   sources: ReadonlySet<number>,
   range: RepackedRange,
 ): boolean {
+  const small = smallObjectIn(range);
+  if (small !== undefined) return moveSmallObject(state, small, object, range.at, sources);
   const stream = streamOfRange(state, range);
   const ranges = stream?.log?.cold;
   if (stream === undefined || ranges === undefined) return false;

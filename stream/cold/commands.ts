@@ -29,7 +29,7 @@ export const objectName = {
   length: uint,
 };
 
-/** A part of a stream that moves to an object. */
+/** A part of a stream that moves to an object, or a small object (see `rangeNameOf()`). */
 export type FlushedRange = ObjectOf<typeof flushedRange>;
 const flushedRange = {
   key,

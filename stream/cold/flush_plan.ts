@@ -92,17 +92,23 @@ export interface FlushOptions {
   readonly rangeBytes?: number;
   /** The position up to which streams are flushed. By default, their tail. */
   readonly to?: number;
-  /** Returns true for streams to skip, such as a stream that is already being flushed. */
+  /** Returns true for the keys of streams and small objects (see `rangeNameOf()`) to skip. */
   readonly skips?: (key: StreamKey) => boolean;
 }
 
+/** A stream, or a small object in the form of one. */
+export type Flushable = Pick<Stream, "key" | "incarnation" | "log">;
+
 /** Adds the hot data of the streams in order until the object is full. */
-export function planFlush(streams: Iterable<Stream>, options: FlushOptions): FlushPlan {
-  const { maxBytes, skips, rangeBytes = Math.min(RANGE_BYTES_MAX, maxBytes) } = options;
+export function planFlush(
+  streams: Iterable<Flushable>,
+  options: Omit<FlushOptions, "skips">,
+): FlushPlan {
+  const { maxBytes, rangeBytes = Math.min(RANGE_BYTES_MAX, maxBytes) } = options;
   const plan = new FlushPlan();
   let messages = 0;
   for (const { key, incarnation, log } of streams) {
-    if (log === undefined || skips?.(key)) continue;
+    if (log === undefined) continue;
     const end = Math.min(log.end, options.to ?? Infinity);
     for (let from = log.start; from < end;) {
       const to = rangeEnd(log, from, Math.min(rangeBytes, end - from));
@@ -137,44 +143,4 @@ function rangeEnd(log: StreamLog, from: number, rangeBytes: number): number {
   // Each message has at least one byte, so a range this short can't have too many messages.
   if (last - from <= MESSAGES_PER_FLUSH_MAX) return last;
   return Math.min(last, log.advance(from, MESSAGES_PER_FLUSH_MAX).at);
-}
-
-/**
- * Streams with hot data, starting with the oldest. Not replicated, because the state of the streams
- * is enough to create it. An import adds them in order of creation. Times are in whole seconds,
- * which need less memory.
- */
-export class HotQueue {
-  readonly #since = new Map<Stream, number>();
-
-  get size(): number {
-    return this.#since.size;
-  }
-
-  /** Returns the append time of the oldest hot data in ms, or undefined if there is no hot data. */
-  get oldestMs(): number | undefined {
-    for (const seconds of this.#since.values()) return seconds * 1000;
-    return undefined;
-  }
-
-  /** Adds a stream that had no hot data before. */
-  add(stream: Stream, stampMs: number): void {
-    this.#since.set(stream, Math.floor(stampMs / 1000));
-  }
-
-  /** Call this after a flush. Requeues the stream at the end if it still has hot data. */
-  flushed(stream: Stream, stampMs: number): void {
-    this.#since.delete(stream);
-    if (stream.log !== undefined && stream.log.chunks > 0) this.add(stream, stampMs);
-  }
-
-  /** Removes a stream that has ended. */
-  remove(stream: Stream): void {
-    this.#since.delete(stream);
-  }
-
-  /** Returns all streams, starting with the oldest hot data. */
-  streams(): Iterable<Stream> {
-    return this.#since.keys();
-  }
 }

@@ -13,6 +13,7 @@ import type { ObjectName } from "../commands.ts";
 import { invariant } from "../invariant.ts";
 import type { ColdPiece } from "../read/read_plan.ts";
 import { type ColdRange, packedBytes } from "./ranges.ts";
+import { type HotCounters, isSmallObject, SmallObjects } from "./small_objects.ts";
 
 /** The state of an object. */
 export interface ObjectView extends ObjectName {
@@ -59,6 +60,12 @@ export class Objects {
   references = 0;
   /** Number of objects ever added. Callers compare it to detect new objects. */
   added = 0;
+  /** The objects without a file of their own. Only their references are counted through this table. */
+  readonly small: SmallObjects;
+
+  constructor(state: HotCounters) {
+    this.small = new SmallObjects(this, state);
+  }
 
   /** No new object may use a number below this one. */
   get watermark(): number {
@@ -95,6 +102,11 @@ export class Objects {
     return this.#records.get(number);
   }
 
+  /** Returns the length of an object, small or not; undefined if there is none. */
+  lengthOf(number: number): number | undefined {
+    return (isSmallObject(number) ? this.small.get(number) : this.get(number))?.length;
+  }
+
   all(): Iterable<ObjectView> {
     return this.#records.values();
   }
@@ -117,6 +129,7 @@ export class Objects {
 
   /** Counts a reference to an object, from a stream range of `bytes` bytes or a StreamSnapshot. */
   refer(number: number, bytes: number, isSnapshot: boolean = false): void {
+    if (isSmallObject(number)) return this.#referToSmall(number, 1);
     const record = this.#known(number);
     record.isSnapshot = isSnapshot;
     record.references++;
@@ -128,6 +141,11 @@ export class Objects {
 
   /** Overwrites the usage counters of an object. Returns the number of references added. */
   setUse(use: Pick<ObjectView, "number" | "references" | "liveBytes" | "isSnapshot">): number {
+    if (isSmallObject(use.number)) {
+      const added = use.references - (this.small.get(use.number)?.references ?? 0);
+      this.#referToSmall(use.number, added);
+      return added;
+    }
     const record = this.#known(use.number), added = use.references - record.references;
     this.references += added;
     this.liveBytes += use.liveBytes - record.liveBytes;
@@ -136,6 +154,7 @@ export class Objects {
   }
 
   drop(number: number, bytes: number, stampMs: number): void {
+    if (isSmallObject(number)) return this.#referToSmall(number, -1);
     const record = this.#known(number);
     invariant(record.references > 0 && record.liveBytes >= bytes, "a reference is dropped once");
     record.references--;
@@ -170,6 +189,11 @@ export class Objects {
     const record = this.#records.get(number);
     if (record === undefined || record.references > 0 || !this.isCondemned(number)) return false;
     return this.#records.delete(number);
+  }
+
+  #referToSmall(number: number, change: number): void {
+    this.small.refer(number, change);
+    this.references += change;
   }
 
   #known(number: number): ObjectRecord {

@@ -5,10 +5,10 @@
  * @module
  */
 
-import type { CreateStream, ForkProof } from "../commands.ts";
+import type { CreateStream, ForkProof, ObjectName } from "../commands.ts";
 import { finalKeyOf, isDraft } from "../copies/drafts.ts";
 import { positionAt } from "../gaps.ts";
-import { StreamLog } from "../hot/log.ts";
+import { chunkBytes, StreamLog } from "../hot/log.ts";
 import { invariant } from "../invariant.ts";
 import type { StreamSnapshot } from "../outcomes.ts";
 import type { StreamMap } from "../parking/stream_map.ts";
@@ -24,11 +24,13 @@ import {
 } from "../stream.ts";
 import type { Slice, StreamKey } from "../types.ts";
 import { type CutRefusal, proveCut } from "../write/fork_cut.ts";
-import { type FlushOptions, type FlushPlan, HotQueue, planFlush } from "./flush_plan.ts";
+import { type Flushable, type FlushOptions, type FlushPlan, planFlush } from "./flush_plan.ts";
+import { HotQueue } from "./hot_queue.ts";
 import { Objects, type ObjectView, pieceOf } from "./objects.ts";
 import { packedObject, PackedRanges, type PlacedRange } from "./packed_ranges.ts";
 import { type ColdRange, packedBytes } from "./ranges.ts";
 import { fragmentsOf, isFragmented, streamsUsing } from "./repack_plan.ts";
+import { logOf, rangeNameOf, SmallObject } from "./small_objects.ts";
 
 /** Number of streams and ranges that {@linkcode ColdState.ranges} checks per step. */
 const SCANNED_PER_STEP = 100;
@@ -81,9 +83,9 @@ interface HotState {
 export class ColdState {
   private readonly state: HotState;
   readonly pinsFlushed: boolean;
-  readonly objects: Objects = new Objects();
+  readonly objects: Objects;
   /** Streams with hot data. Not replicated. */
-  readonly hot: HotQueue = new HotQueue();
+  readonly hot: HotQueue<Stream> = new HotQueue();
   /** Streams with many short ranges, see `repack_plan.ts`. `takeFragments()` drains this set. */
   readonly fragmented: Set<StreamKey> = new Set();
   /** Flushed data that is still kept in memory (pinned), by object number and position in it. */
@@ -95,6 +97,7 @@ export class ColdState {
 
   constructor(state: HotState, pinsFlushed: boolean) {
     this.state = state;
+    this.objects = new Objects(state);
     this.pinsFlushed = pinsFlushed;
   }
 
@@ -110,13 +113,36 @@ export class ColdState {
 
   /** Group time of the oldest hot data, in whole seconds. undefined without hot data. */
   get oldestHotMs(): number | undefined {
-    return this.hot.oldestMs;
+    const ofStreams = this.hot.oldestMs, ofObjects = this.objects.small.queue.oldestMs;
+    return ofObjects === undefined ? ofStreams : Math.min(ofObjects, ofStreams ?? Infinity);
   }
 
-  /** Returns the data for the next flush, starting with the stream whose hot data is oldest. */
+  /** Returns the data for the next flush, starting with the oldest. */
   planFlush(options: FlushOptions): FlushPlan {
-    const streams = Iterator.from(this.hot.streams()).filter((one) => !this.#followsHotData(one));
-    return planFlush(streams, options);
+    return planFlush(this.#flushable(options), options);
+  }
+
+  *#flushable({ skips }: FlushOptions): Generator<Flushable, void, void> {
+    for (const one of this.hot.mergedWith(this.objects.small.queue)) {
+      if (one instanceof SmallObject) {
+        const name = rangeNameOf(one.number);
+        if (!skips?.(name.key)) yield { ...name, log: one.hot && logOf(one.hot) };
+      } else if (!skips?.(one.key) && !this.#followsHotData(one)) yield one;
+    }
+  }
+
+  /**
+   * Returns where the bytes of a small object are: in memory, or at a position in another object.
+   * Returns undefined if nothing refers to it any more.
+   */
+  locate(number: number): Uint8Array | { object: ObjectName; at: number } | undefined {
+    const small = this.objects.small.get(number);
+    if (small === undefined || small.hot !== undefined) return small?.hot;
+    const { within, at } = small;
+    const pinned = this.findPinned(within, at);
+    if (pinned !== undefined) return chunkBytes(pinned, 0);
+    const { term, objectBytes: length } = this.#smallRange(small).piece;
+    return { object: { number: within, term, length }, at };
   }
 
   /**
@@ -157,9 +183,11 @@ export class ColdState {
   }
 
   /**
-   * Returns all ranges in these objects, by stream and offset. This checks every stream, in steps
-   * of `perStep` streams and ranges. Streams can change between the steps. The outcome of a repack
+   * Returns all ranges in these objects, by stream and offset. This checks every stream and small
+   * object, in steps of `perStep`. Streams can change between the steps. The outcome of a repack
    * shows which ranges were still valid.
+   *
+   * @param withParked if false, leaves out parked streams and small objects
    */
   *ranges(
     numbers: ReadonlySet<number>,
@@ -181,6 +209,13 @@ export class ColdState {
         found = [];
         left = perStep;
       }
+    }
+    for (const small of withParked ? this.objects.small.all() : []) {
+      if (numbers.has(small.within)) found.push(this.#smallRange(small));
+      if (--left > 0) continue;
+      yield found;
+      found = [];
+      left = perStep;
     }
     yield found;
   }
@@ -207,6 +242,11 @@ export class ColdState {
 
   #streamRange({ key, incarnation }: Stream, range: ColdRange): StreamRange {
     return { key, incarnation, piece: pieceOf(this.objects, range, range.from, range.to) };
+  }
+
+  #smallRange({ number, length, within, at }: SmallObject): StreamRange {
+    const range = { from: 0, to: length, number: within, at, rowBytes: 0, firstMs: 0, lastMs: 0 };
+    return { ...rangeNameOf(number), piece: pieceOf(this.objects, range, 0, length) };
   }
 
   /**
@@ -307,7 +347,9 @@ export class ColdState {
     const before = log.footprint;
     const taken = log.takeBefore(to);
     this.state.hotFootprint += log.footprint - before;
-    this.hot.flushed(stream, this.state.stampMs);
+    // What is left waits behind the other streams.
+    this.hot.remove(stream);
+    if (log.chunks > 0) this.hot.add(stream, this.state.stampMs);
     return taken;
   }
 

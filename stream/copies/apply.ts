@@ -4,6 +4,7 @@
  * @module
  */
 
+import { adoptObject } from "../cold/new_objects.ts";
 import type { CommandOf } from "../commands.ts";
 import { changeFold } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
@@ -13,7 +14,7 @@ import type { Outcome } from "../outcomes.ts";
 import { factsOf, rareOf, refuse, Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import { positionIn } from "../write/inputs.ts";
-import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
+import { publishSnapshot } from "../write/snapshot_commands.ts";
 import { type COPY_COMMANDS, COPY_INPUT } from "./commands.ts";
 import { draftsIn } from "./extension.ts";
 import { applyCopyStep } from "./step.ts";
@@ -73,7 +74,8 @@ function applyBeginCopy(state: GroupData, command: CommandOf<"begin_copy">): Out
   if (stream.tail > 0 || fork || forks || snapshot || inputs) {
     return refuse("offset_mismatch", stream);
   }
-  if (base !== undefined && !adoptObject(state, base.object)) return { ok: "condemned" };
+  const object = base && adoptObject(state, base.object, command.body);
+  if (base !== undefined && object === undefined) return { ok: "condemned" };
   state.exportHook?.preserve(stream);
   state.setInput(stream, COPY_INPUT, copyText(progress));
   if (position > 0) {
@@ -81,12 +83,12 @@ function applyBeginCopy(state: GroupData, command: CommandOf<"begin_copy">): Out
     stream.tail = rareOf(stream).earliest = position;
     state.changed.add(stream.key);
   }
-  if (base?.state !== undefined) {
+  if (object !== undefined && base?.state !== undefined) {
     const { fold, position } = base.state;
     const texts = { fold: copyText(fold), digest: copyText(base.digest) };
-    state.cold.setSpare(stream, { ...base.object, position, ...texts, isUnused: undefined });
-  } else if (base !== undefined) {
-    const { object, contentType, digest } = base;
+    state.cold.setSpare(stream, { ...object, position, ...texts, isUnused: undefined });
+  } else if (object !== undefined && base !== undefined) {
+    const { contentType, digest } = base;
     publishSnapshot(state, stream, { ...object, offset: position, contentType, digest });
   }
   // Let the stream's fold continue from the copied state, if there is one. This also clears any

@@ -7,6 +7,7 @@
 
 import { command } from "../codec/command_kind.ts";
 import {
+  bytes,
   flag,
   inline,
   key,
@@ -47,6 +48,8 @@ export const COPY_COMMANDS = {
       /** The fold that produced the state. The state covers all messages before `position`. */
       state: optional(record({ fold: text, position: uint })),
     })),
+    /** If set, the bytes of a small object, whose name only has its length. Since version 24. */
+    body: bytes,
   }),
   /**
    * Adds data to a copy, or to a draft (a copy that is still hidden while it is built). Can also

@@ -12,7 +12,7 @@ import { parkedItems, totalItems } from "../parking/items.ts";
 import type { ExportHook, Stream } from "../stream.ts";
 import type { CursorSavepoint } from "../subscriptions/savepoint.ts";
 import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./framing.ts";
-import { pinnedItems, tableItems } from "./items.ts";
+import { pinnedItems, smallObjectItems, tableItems } from "./items.ts";
 import { type Item, recordOf } from "./records.ts";
 import { freeze, type FrozenStream } from "./stream_fields.ts";
 
@@ -97,15 +97,16 @@ export function* exportState(
 }
 
 /**
- * Returns the items that precede the streams in an export: the tables, and flushed data that is
- * still in memory. They show the state at the time the first item is requested.
+ * Returns the items that precede the streams in an export: the tables, small objects, and flushed
+ * data that is still in memory. They show the state at the time the first item is requested.
  */
 function* itemsBeforeStreams(
   state: GroupData,
   savepoint: CursorSavepoint | undefined,
 ): Generator<Item, void, void> {
-  const pinned = [...state.cold.pinned()];
+  const pinned = [...state.cold.pinned()], small = smallObjectItems(state.cold.objects);
   yield* [...tableItems(state, savepoint), ...parkedItems(state)];
+  yield* small;
   for (const range of pinned) yield* pinnedItems(range);
 }
 
@@ -188,6 +189,7 @@ export function hashState(state: GroupData): string {
   const hash = new Hash();
   const add = (item: Item) => hash.add(item instanceof Uint8Array ? item : encodeCbor(item));
   for (const item of tableItems(state)) add(item);
+  for (const item of smallObjectItems(state.cold.objects)) add(item);
   const streams = [...state.streams.values()];
   if (state.commandVersion >= SINCE.parking) {
     streams.sort((one, other) => one.index - other.index);

@@ -139,6 +139,19 @@ class Builder {
         this.#endPinned();
         this.#pinned = { number, at, log: StreamLog.from(start) };
       },
+      smallObjects({ rows }) {
+        for (const { number, length, within, at } of rows) {
+          objects.small.addFlushed(number, length, within, at);
+        }
+      },
+      hotObject: ({ number, length }) => {
+        if (!(length > 0 && length <= CHUNK_BYTES_MAX)) {
+          throw damaged(`an object of ${length} bytes`);
+        }
+        const bytes = new Uint8Array(length);
+        objects.small.addHot(number, bytes);
+        this.#targets.push({ bytes, at: 0, end: length });
+      },
       staged: ({ number, staged, unreferencedMs = 0 }) => {
         objects.stage(number, staged, unreferencedMs);
       },

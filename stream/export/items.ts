@@ -14,7 +14,7 @@ import { foldItems } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
 import { subscriptionItems } from "../subscriptions/items.ts";
 import type { CursorSavepoint } from "../subscriptions/savepoint.ts";
-import { chunkItems } from "./log_items.ts";
+import { chunkItems, rawItems } from "./log_items.ts";
 import { type Item, recordOf, recordsOf } from "./records.ts";
 
 /**
@@ -31,6 +31,8 @@ export const EXPORT_VERSION_COLD = 2;
 
 /** The format version without cold objects. An export uses the lowest version that it can. */
 export const EXPORT_VERSION_HOT = 1;
+
+const NOTHING = new Uint8Array(0);
 
 /** Start of every export. */
 export const EXPORT_MAGIC = "ursula-group";
@@ -94,6 +96,28 @@ function objectItems(objects: Objects): Item[] {
     if (staged !== undefined) items.push(recordOf("staged", { number, staged, unreferencedMs }));
   }
   return items;
+}
+
+/** Returns the items for the current small objects. There can be millions, so they are made lazily. */
+export function smallObjectItems({ small }: Objects): Iterable<Item> {
+  const hot = Array.from(small.queue.items(), ({ number, hot }) => ({ number, hot }));
+  const flushed = small.all().filter(({ hot }) => hot === undefined).toArray();
+  // A repack can move them before their items are made.
+  const places = new Float64Array(2 * flushed.length);
+  for (const [i, { within, at }] of flushed.entries()) {
+    places[2 * i] = within;
+    places[2 * i + 1] = at;
+  }
+  const rows = flushed.values().map(({ number, length }, i) => {
+    return { number, length, within: places[2 * i] ?? 0, at: places[2 * i + 1] ?? 0 };
+  });
+  return (function* () {
+    yield* recordsOf("smallObjects", {}, rows);
+    for (const { number, hot: bytes = NOTHING } of hot) {
+      yield recordOf("hotObject", { number, length: bytes.length });
+      yield* rawItems(bytes);
+    }
+  })();
 }
 
 /**

@@ -7,7 +7,7 @@
  */
 
 import { ColdRanges } from "../cold/ranges.ts";
-import type { StreamLog } from "../hot/log.ts";
+import { chunkBytes, type StreamLog } from "../hot/log.ts";
 import {
   CHUNKS_PER_RECORD,
   type Item,
@@ -84,13 +84,8 @@ export function* chunkItems(log: StreamLog, to: number): Generator<Item, void, v
   }
 }
 
-function chunkBytes(log: StreamLog, i: number): Uint8Array {
-  const position = log.positionOf(i);
-  const length = log.endOf(i) - log.startOf(i);
-  return log.slabOf(i).bytes.subarray(position, position + length);
-}
-
-function* rawItems(bytes: Uint8Array): Generator<Item, void, void> {
+/** Yields bytes as the items of an export. */
+export function* rawItems(bytes: Uint8Array): Generator<Item, void, void> {
   for (let at = 0; at < bytes.length; at += RAW_BYTES_MAX) {
     yield bytes.subarray(at, at + RAW_BYTES_MAX);
   }

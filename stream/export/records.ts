@@ -177,6 +177,12 @@ export const RECORDS = {
   }),
   /** A range that was flushed to an object but is still kept in memory. Its data follows. */
   pinned: record(13, { number, at: number, start: number }),
+  /** Small objects that are flushed. Since command version 24. */
+  smallObjects: record(57, {
+    rows: rows(64, { number, length: number, within: number, at: number }),
+  }),
+  /** A small object that is hot. Its bytes follow. Since command version 24. */
+  hotObject: record(58, { number, length: number }),
   /** An object that is uploaded in parts, and is still incomplete or not yet published. */
   staged: record(14, { number, staged: number, unreferencedMs: optional(number) }),
 

@@ -293,6 +293,14 @@ Deno.test("GroupState.import() restores pending snapshots that change during the
   assert.ok(seen.has("RareParts.pending"));
 });
 
+Deno.test("GroupState.import() restores small objects that change during the export", async () => {
+  for (const name of ["snapshots", "swaps"] as const) {
+    const seen = await checkHistories(fc.constant(name), [SINCE.smallObjects]);
+    const fields = ["SmallObject.hot", "SmallObject.within", "SmallObject.references"];
+    assert.deepEqual(fields.filter((field) => !seen.has(field)), []);
+  }
+});
+
 Deno.test("GroupState.import() restores the live objects as they were when the export began", async () => {
   const seen = await checkHistories(feature(), [
     1,

@@ -8,7 +8,7 @@ import { SINCE } from "../codec/codec.ts";
 import { type ColdRange, packedBytes } from "../cold/ranges.ts";
 import type { GroupData } from "../group_data.ts";
 import { StreamLog } from "../hot/log.ts";
-import { pendingOf, rareOf, type Stream, updateSize } from "../stream.ts";
+import { rareOf, type Stream, updateSize, wholeObjectsOf } from "../stream.ts";
 import { inputBytes, setPosition } from "../write/inputs.ts";
 import { Producers, unusedSince } from "../write/producers.ts";
 import { damaged } from "./layout.ts";
@@ -94,12 +94,10 @@ export function countImported({ cold, folds }: GroupData, stream: Stream): void 
   if (stream.softDeleted) bucket.softDeleted++;
   if (rare === undefined) return;
   bucket.inputBytes += inputBytes(stream);
-  if (rare.snapshot && objects.get(rare.snapshot.number)?.length !== rare.snapshot.length) {
+  if (rare.snapshot && objects.lengthOf(rare.snapshot.number) !== rare.snapshot.length) {
     throw damaged("a snapshot without its object");
   }
-  for (const whole of [rare.snapshot, rare.folded?.stored, rare.spare, ...pendingOf(stream)]) {
-    if (whole !== undefined) objects.refer(whole.number, whole.length, true);
-  }
+  for (const whole of wholeObjectsOf(stream)) objects.refer(whole.number, whole.length, true);
   if (rare.fold === undefined) return;
   folds.use(rare.fold.settings, undefined);
   folds.countOwn(stream, rare.fold.settings, 1);

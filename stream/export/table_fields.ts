@@ -9,6 +9,7 @@
 
 import type { Objects, ObjectView } from "../cold/objects.ts";
 import type { ColdRange } from "../cold/ranges.ts";
+import type { SmallObject, SmallObjects } from "../cold/small_objects.ts";
 import type { ColdState } from "../cold/state.ts";
 import type { BucketFold, FoldTable, Module } from "../folds/folds.ts";
 import type { TermStart } from "../copies/term_starts.ts";
@@ -132,12 +133,21 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   } satisfies Rest<ColdState>,
   Objects: {
     condemned: inRecords("condemned"),
+    small: inRecords("smallObjects", "hotObject"),
     liveBytes: COUNTED,
     references: COUNTED,
     count: GETTER,
     nextNumber: GETTER,
     added: notReplicated("shows this replica whether there are new objects"),
   } satisfies Rest<Objects, RecordOf<"condemned">>,
+  SmallObjects: {
+    count: GETTER,
+    queue: notReplicated("when this replica should flush"),
+  } satisfies Rest<SmallObjects>,
+  SmallObject: {
+    references: COUNTED,
+    hot: inRecords("hotObject"),
+  } satisfies Rest<SmallObject, RowOf<"smallObjects">>,
   ObjectRecord: {
     liveBytes: COUNTED,
     references: COUNTED,

@@ -39,7 +39,7 @@ export const LABELS = {
   bucket: (id: string): string => `bucket ${id}`,
   module: (digest: string): string => `module ${digest}`,
   object: (number: number): string => `object ${Math.floor(number / OBJECTS_PER_LABEL)}`,
-  /** Label of the ranges of an object that are flushed but still kept in memory. */
+  /** Label of the ranges of an object that are still kept in memory, or of a hot small one. */
   pinnedObject: (number: number): string => `pinned ${number}`,
   pinnedRange: (number: number, at: number): string => `pinned ${number} ${at}`,
   /**
@@ -79,6 +79,12 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   pinned: {
     labels: ({ number, at }) => [LABELS.pinnedObject(number), LABELS.pinnedRange(number, at)],
   },
+  smallObjects: {
+    labels: ({ rows }) => rows.map(({ number }) => LABELS.object(number)),
+    needs: ({ rows }) =>
+      rows.flatMap(({ within, at }) => [LABELS.object(within), LABELS.pinnedRange(within, at)]),
+  },
+  hotObject: { labels: ({ number }) => [LABELS.pinnedObject(number)] },
   path: { labels: ({ key }) => [LABELS.streams(key)] },
   waiting: { labels: ({ rows }) => rows.map(({ stream }) => LABELS.waiting(stream)) },
   stream: { labels: labelsOfStream, needs: needsOfStream },

@@ -5,6 +5,7 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
+import { adoptObject } from "../cold/new_objects.ts";
 import type { CommandOf, FoldConsent, FoldSettings, StoreState } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Handlers } from "../handlers.ts";
@@ -14,7 +15,7 @@ import { countLosses } from "../subscriptions/losses.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import type { Bucket } from "../write/buckets.ts";
-import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
+import { publishSnapshot } from "../write/snapshot_commands.ts";
 import type { FOLD_COMMANDS } from "./commands.ts";
 import {
   type BucketFold,
@@ -239,7 +240,7 @@ export function forgetBucketFold(state: GroupData, id: string): void {
 
 /** Stores the state of a fold, unless a newer state is already stored. */
 function applyStoreState(state: GroupData, command: StoreState): Outcome {
-  const { object, digest, position, isUnused } = command;
+  const { digest, position, isUnused } = command;
   const { folds, cold: { objects } } = state;
   const found = findFold(state, command);
   if ("outcome" in found) return found.outcome;
@@ -248,7 +249,8 @@ function applyStoreState(state: GroupData, command: StoreState): Outcome {
   if (position > stream.tail || position <= from) {
     return { ok: "published", facts: factsOf(stream), repeated: true };
   }
-  if (!adoptObject(state, object)) return { ok: "condemned" };
+  const object = adoptObject(state, command.object, command.body);
+  if (object === undefined) return { ok: "condemned" };
   state.exportHook?.preserve(stream);
   if (stream.rare?.spare?.fold === DISCARDED) state.cold.setSpare(stream, undefined);
   if (settings.trims && !isUnused) {

@@ -97,6 +97,8 @@ export const FOLD_COMMANDS = {
     digest: text,
     /** The fold has skipped all messages, so it must not trim them. Since command version 23. */
     isUnused: optional(flag),
+    /** If set, the bytes of a small object, whose name only has its length. Since version 24. */
+    body: bytes,
   }),
 
   /** Records that a fold has failed, and why. */

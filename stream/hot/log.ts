@@ -516,6 +516,13 @@ export function sliceOf(bytes: Uint8Array): Slice {
   return { slab: { bytes }, start: 0, end: bytes.length };
 }
 
+/** Returns a view of the bytes of a log's chunk. */
+export function chunkBytes(log: StreamLog, i: number): Uint8Array {
+  const position = log.positionOf(i);
+  const length = log.endOf(i) - log.startOf(i);
+  return log.slabOf(i).bytes.subarray(position, position + length);
+}
+
 /** Copies slices one after another. */
 export function copySlices(slices: readonly Slice[]): Uint8Array {
   const out = new Uint8Array(bytesOfSlices(slices));

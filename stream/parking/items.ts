@@ -28,6 +28,8 @@ export function parkedItems(state: GroupData): Item[] {
 /** Returns the totals of the counters that include parked streams. All replicas agree on them. */
 export function totalItems({ streams, buckets, folds, cold }: GroupData): Item[] {
   const used = Iterator.from(cold.objects.all()).filter(({ references }) => references > 0);
+  const small = cold.objects.small.all()
+    .map(({ number, references }) => ({ number, references, liveBytes: 0, isSnapshot: true }));
   const own = Iterator.from(buckets.records()).flatMap(({ id: bucket }) =>
     [...folds.ownModulesIn(bucket)].sort()
       .map((digest) => ({ bucket, digest, uses: folds.ownUses(bucket, digest) }))
@@ -36,6 +38,7 @@ export function totalItems({ streams, buckets, folds, cold }: GroupData): Item[]
   return [
     recordOf("totals", { streams: streams.size, ownFolds: folds.ownCount }),
     ...recordsOf("objectTotals", {}, used),
+    ...recordsOf("objectTotals", {}, small),
     ...recordsOf("bucketTotals", {}, buckets.records()),
     ...recordsOf("moduleTotals", {}, modules),
     ...recordsOf("ownModuleTotals", {}, own),

@@ -1,4 +1,5 @@
 import type { Command } from "../commands.ts";
+import { smallObjectIn } from "../cold/small_objects.ts";
 import { finalKeyOf } from "../copies/drafts.ts";
 import type { GroupData } from "../group_data.ts";
 import { nextPortion } from "../subscriptions/past.ts";
@@ -54,7 +55,7 @@ function keysOf(command: Command): readonly (StreamKey | undefined)[] {
       return [command.parallel?.deadLetters];
     case "flush":
     case "repack":
-      return command.ranges.map(keyOf);
+      return command.ranges.filter((range) => smallObjectIn(range) === undefined).map(keyOf);
     case "trim":
       return command.cuts.map(keyOf);
     case "ack":

@@ -9,7 +9,7 @@
  */
 
 import { invariant } from "../invariant.ts";
-import type { Stream } from "../stream.ts";
+import { type Stream, wholeObjectsOf } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { mergeRows, type ParkedTable, type Row, type RowRange, TableUnreadable } from "./table.ts";
 
@@ -190,10 +190,9 @@ export class StreamMap {
 
   #setParked(stream: Stream, isParked: boolean): void {
     const { log, rare } = stream, change = isParked ? 1 : -1;
-    const wholes = rare ? [rare.snapshot, rare.folded?.stored, rare.spare].filter(Boolean) : [];
     stream.isParked = isParked;
     this.parked += change;
-    this.parkedReferences += change * ((log?.cold?.count ?? 0) + wholes.length);
+    this.parkedReferences += change * ((log?.cold?.count ?? 0) + wholeObjectsOf(stream).length);
     if (rare?.fold !== undefined) this.#state.folds.parkedOwn += change;
   }
 }

@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
-import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { beginExport, beginParking, mergeTables } from "../../tests/fixtures/parking.ts";
 import { isLong } from "../../tests/long.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
@@ -181,6 +181,7 @@ Deno.test("a state that parks its streams behaves like one that doesn't", async 
       if (at === upgradeAt) await twins.apply({ type: "use_version", version: SINCE.parking });
       if (at === 2 * upgradeAt) {
         await twins.apply({ type: "use_version", version: SINCE.parkingFoldStates });
+        if (seed % 3 === 0) await twins.apply({ type: "use_version", version: SINCE.smallObjects });
       }
       script.stampMs += waitMs;
       await twins.apply(command);
@@ -286,7 +287,7 @@ Deno.test("a parked stream follows when its bucket's fold is replaced, or its st
   type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
   const commandOf = (state: GroupState, { action, key, fold, trims, discards }: Step): Command => {
     const stream = state.streams.get(key) ?? assert.fail(), { incarnation, tail } = stream;
-    if (action === "upgrade") return { type: "use_version", version: SINCE.replacingFolds };
+    if (action === "upgrade") return { type: "use_version", version: SINCE.smallObjects };
     if (action === "append") return { ...appendOf(key, "1,"), contentType: stream.type.text };
     if (action === "trim") return { type: "trim", cuts: [{ key, incarnation, to: tail }] };
     if (action === "store" || action === "unused") {
@@ -296,6 +297,9 @@ Deno.test("a parked stream follows when its bucket's fold is replaced, or its st
         ...{ fold: bound?.version ?? 0, origin: bound ? originOf(stream, bound) : 0 },
         object: { number: state.cold.nextNumber, term: 1, length: 3 },
         isUnused: action === "unused" || undefined,
+        body: state.commandVersion < SINCE.smallObjects || tail % 3 === 0
+          ? undefined
+          : bodyOf("abc"),
       };
     }
     const takes = fold === "yjs" ? "bytes" : fold === "latest-by-key" ? "json" : "all";

@@ -194,10 +194,18 @@ const TABLES: Maker[] = [
   (_, one) => ({ type: "use_version", version: one(6, 8, 10, 12) }),
 ];
 
+/** Makes three in four objects small ones. */
+function bodyFor({ index, commandVersion }: GroupState): Body | undefined {
+  return commandVersion < SINCE.smallObjects || index % 4 === 0
+    ? undefined
+    : { data: sliceOf(new Uint8Array(7).fill(index)) };
+}
+
 const storeState: Maker = (state, one) => {
   const folded = foldedOf(state, one);
   const object = { number: state.cold.nextNumber, term: 5, length: 7 };
-  return folded && { type: "store_state", ...folded, object, digest: "state" };
+  return folded &&
+    { type: "store_state", ...folded, object, digest: "state", body: bodyFor(state) };
 };
 
 const FOLDS: Maker[] = [
@@ -438,7 +446,14 @@ const publish: Maker = (state, one) => {
   const { key, gaps, tail } = stream,
     object = { number: state.cold.nextNumber, term: 5, length: 7 };
   const what = { contentType: "a/b", digest: one("d", "e"), byClient: true };
-  return { type: "publish", key, offset: offsetAt(gaps, tail), object, ...what };
+  return {
+    type: "publish",
+    key,
+    offset: offsetAt(gaps, tail),
+    object,
+    ...what,
+    body: bodyFor(state),
+  };
 };
 
 const SNAPSHOTS: Maker[] = [

@@ -8,6 +8,7 @@
 import assert from "node:assert/strict";
 import { ColdRanges } from "../cold/ranges.ts";
 import { Objects } from "../cold/objects.ts";
+import { SmallObject, SmallObjects } from "../cold/small_objects.ts";
 import { ColdState } from "../cold/state.ts";
 import { FoldTable } from "../folds/folds.ts";
 import { copySlices, StreamLog } from "../hot/log.ts";
@@ -45,6 +46,7 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
   ColdState: ["pinsFlushed", "hot", "fragmented", "oldestHotMs"],
   StreamMap: ["isChanging", "writing", "settingsChanges"],
   Objects: ["added"],
+  SmallObjects: ["queue"],
   CursorTable: ["savepoints"],
   FoldTable: ["blockingRetention"],
   SubscriptionTable: ["news"],
@@ -67,6 +69,8 @@ const PRIVATE: Readonly<Record<string, string>> = {
   Producers: "states byLastUse newest oldest",
   Queue: "paused failedCount",
   Recoveries: "prefixes",
+  SmallObject: "index",
+  SmallObjects: "containers state records dropped",
   SortedList: "compare chunks rankOf lowest",
   StreamLog: "full row first messages below",
   StreamMap: "state decode tableBytes tombstoneBytes last",
@@ -96,7 +100,8 @@ function privateParts(object: object, state: GroupState): unknown {
   if (object instanceof FoldTable) {
     return Array.from(state.buckets.records(), ({ id }) => [...object.ownModulesIn(id)].sort());
   }
-  if (object instanceof Objects) return object.all();
+  if (object instanceof Objects || object instanceof SmallObjects) return object.all();
+  if (object instanceof SmallObject) return object.number;
   if (object instanceof Paths) {
     return [object.entries(), object.pendingUnlinks(), object.reservations(Infinity)];
   }

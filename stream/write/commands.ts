@@ -293,6 +293,8 @@ export const WRITE_COMMANDS = {
      * a snapshot can become pending. It is ignored before command version 23.
      */
     byClient: optional(flag),
+    /** If set, the bytes of a small object, whose name only has its length. Since version 24. */
+    body: bytes,
   }),
 
   /**

@@ -1,6 +1,11 @@
-import { joinSlices } from "../../group/mod.ts";
+import { isSuperseded, joinSlices } from "../../group/mod.ts";
+import type { Clock } from "../../io/mod.ts";
+import type { ShardRuntime } from "../../node/runtime.ts";
+import { StreamSnapshots } from "../../node/streams/stream_snapshots.ts";
 import { Bootstrap } from "../../node/streams/streams.ts";
-import { type AppendStream, sliceOf } from "../../stream/mod.ts";
+import type { GroupAccess } from "../../shard/mod.ts";
+import { type AppendStream, SINCE, sliceOf } from "../../stream/mod.ts";
+import { LossyAccess } from "../fixtures/access.ts";
 import { type KnownFork, Published } from "./check/published.ts";
 import { show } from "./check/path_model.ts";
 import { oneOf } from "./plan.ts";
@@ -13,6 +18,8 @@ const TYPE = "text/plain";
 const READ_BYTES_MAX = 100_000;
 const SNAPSHOT_READ_BYTES = 4_000;
 const FORKS_MAX = 3;
+/** How many snapshots take the path of large ones, which would make a seed slow. */
+const STAGED_CHANCE = 1 / 3;
 /** Maximum pause between two parts of a bootstrap. */
 const BOOTSTRAP_PAUSE_MS_MAX = 300;
 /** Time until a cluster must respond after its last fault. */
@@ -151,16 +158,20 @@ export class Publisher {
     const bytes = published.snapshotAt(offset);
     published.asked(offset);
     const half = bytes.length >> 1;
-    const answer = await node.call(({ snapshots }) =>
-      snapshots.publish({
-        key,
-        incarnation: undefined,
-        offset,
-        contentType: TYPE,
-        pieces: [bytes.subarray(0, half), bytes.subarray(half)],
-        length: bytes.length,
-        digest: `of ${offset}`,
-      }), this.#world.plan.patienceMs);
+    const isStaged = this.#random.chance(STAGED_CHANCE);
+    const answer = await node.call(
+      (runtime) =>
+        (isStaged ? withoutSmallObjects(runtime, this.#world.clock) : runtime.snapshots).publish({
+          key,
+          incarnation: undefined,
+          offset,
+          contentType: TYPE,
+          pieces: [bytes.subarray(0, half), bytes.subarray(half)],
+          length: bytes.length,
+          digest: `of ${offset}`,
+        }),
+      this.#world.plan.patienceMs,
+    );
     this.#say(`publishes ${offset}`, answer);
     if ("refused" in answer) {
       if (answer.refused !== "offset_trimmed") throw this.#wrong(show(answer));
@@ -187,6 +198,7 @@ export class Publisher {
     for (let at = 0; at < snapshot.length; at += SNAPSHOT_READ_BYTES) {
       const length = Math.min(SNAPSHOT_READ_BYTES, snapshot.length - at);
       const bytes = await node.call(({ snapshots }) => snapshots.read(found, snapshot, at, length));
+      if (isSuperseded(bytes)) published.superseded(snapshot.offset);
       if (!(bytes instanceof Uint8Array)) return this.#excuse(node, bytes, beganMs);
       published.readSnapshot(snapshot.offset, at, bytes);
     }
@@ -235,6 +247,7 @@ export class Publisher {
       published.reaches(facts.tail, sinceTail);
       if (snapshot !== undefined && snapshot.object.length > 0) {
         const bytes = await node.call(() => begun.fetch(snapshot, 0, snapshot.object.length));
+        if (isSuperseded(bytes)) published.superseded(snapshot.offset);
         if (!(bytes instanceof Uint8Array)) return this.#excuse(node, bytes, beganMs);
         published.readSnapshot(snapshot.offset, 0, bytes);
       }
@@ -314,4 +327,15 @@ export class Publisher {
   #wrong(detail: string): Violation {
     return new Violation("snapshots", `${this.#published.key}: ${detail}`);
   }
+}
+
+/** Publishes as a node does that hasn't learned of the upgrade yet: each snapshot is an object. */
+function withoutSmallObjects({ access, shard }: ShardRuntime, clock: Clock): StreamSnapshots {
+  const older: GroupAccess = new LossyAccess(access), ask = older.ask.bind(older);
+  older.ask = async (group, question, fields) => {
+    const result = await ask(group, question, fields);
+    const hasVersion = question === "command_version" && "used" in Object(result);
+    return hasVersion ? Object.assign({}, result, { used: SINCE.smallObjects - 1 }) : result;
+  };
+  return new StreamSnapshots(older, clock, shard.cold?.tier);
 }

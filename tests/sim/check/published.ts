@@ -80,6 +80,12 @@ export class Published {
     if (offset !== undefined) this.published(offset);
   }
 
+  /** Checks a replica's claim that the snapshot at an offset is gone. */
+  superseded(offset: number): void {
+    if (this.#asked.values().some((other) => other > offset)) return;
+    throw this.#wrong(`the snapshot at ${offset} is gone, but there is no later one`);
+  }
+
   /** Checks bytes of a snapshot that were read. */
   readSnapshot(offset: number, at: number, bytes: Uint8Array): void {
     this.#compare(`snapshot ${offset}`, this.snapshotAt(offset).subarray(at), bytes);

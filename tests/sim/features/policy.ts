@@ -14,7 +14,7 @@ const QUOTA = 4_000;
 const USERS_MAX = 4;
 
 /** The settings must reach every group, also one that joins the bucket later, and outlast all faults. */
-export function bucketPolicy({ world, clerk: { ursula } }: Scene): Trait {
+export function bucketPolicy({ clerk: { ursula } }: Scene): Trait {
   const bucket = ursula.bucket("plans"), quotas: number[] = [];
 
   /** Every second user has a larger quota. */
