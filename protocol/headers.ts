@@ -96,6 +96,10 @@ export const STREAM_EARLIEST_OFFSET = "stream-earliest-offset";
 export const STREAM_FIRST_OFFSET = "stream-first-offset";
 /** Offset of the current snapshot. */
 export const STREAM_SNAPSHOT_OFFSET = "stream-snapshot-offset";
+/** Length of the whole snapshot, before any compression. */
+export const STREAM_SNAPSHOT_LENGTH = "stream-snapshot-length";
+/** The stream's content type, in a 204 response. nginx removes `Content-Type` from those. */
+export const STREAM_CONTENT_TYPE = "stream-content-type";
 /** The offset at which a recovery has truncated the stream, so that clients know what is lost. */
 export const STREAM_TRUNCATED_OFFSET = "stream-truncated-offset";
 
@@ -158,6 +162,8 @@ export const EXPOSED_HEADERS: readonly string[] = [
   STREAM_EARLIEST_OFFSET,
   STREAM_FIRST_OFFSET,
   STREAM_SNAPSHOT_OFFSET,
+  STREAM_SNAPSHOT_LENGTH,
+  STREAM_CONTENT_TYPE,
   STREAM_TRUNCATED_OFFSET,
   STREAM_INPUT,
   STREAM_INPUT_OWNER,

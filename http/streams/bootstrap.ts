@@ -5,15 +5,19 @@ import {
   CACHE_CONTROL,
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
+  parseDecimal,
   type Query,
   type Route,
+  STREAM_CONTENT_TYPE,
   STREAM_EARLIEST_OFFSET,
+  STREAM_SNAPSHOT_LENGTH,
   STREAM_SNAPSHOT_OFFSET,
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
 import { DEFAULT_CONTENT_TYPE, type ReadPlan, type StreamKey } from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
+import type { HttpRequest } from "../request.ts";
 import { offsetText } from "../offsets.ts";
 import {
   CLIENT_DATA_CSP,
@@ -37,6 +41,7 @@ import { respondCurrent, SnapshotPieces } from "./snapshot_pieces.ts";
 const BOUNDARY_BYTES = 16;
 
 const NOT_LIVE = "a bootstrap cannot be live: leave live out, then read on from Stream-Next-Offset";
+const NO_LIMIT = "limit must be a whole number of bytes";
 
 /** `GET …/bootstrap`: returns the StreamSnapshot and the messages after it, each as a part. */
 export async function bootstrap(
@@ -48,25 +53,38 @@ export async function bootstrap(
   if (query.live !== undefined) return respondError("invalid_live", {}, { message: NOT_LIVE });
   const params = parseRead(query, request.headers);
   if (typeof params === "string") return respondError(params);
-  const isHead = request.method === "HEAD", { incarnation } = params;
-  return await respondCurrent(context.clock, () => beginReply(context, key, incarnation, isHead));
+  const limit = query.limit === undefined ? Infinity : parseDecimal(query.limit);
+  if (limit === undefined) return respondError("invalid_limit", {}, { message: NO_LIMIT });
+  const attempt = () => beginReply(context, request, key, params.incarnation, limit);
+  return await respondCurrent(context.clock, attempt);
 }
 
 async function beginReply(
   context: SnapshotsContext,
+  request: HttpRequest,
   key: StreamKey,
   incarnation: string | undefined,
-  isHead: boolean,
+  limit: number,
 ): Promise<Reply | Unavailable> {
+  const isHead = request.method === "HEAD";
   const begun = await context.streams.bootstrap({ key, incarnation, touch: !isHead });
   if (!(begun instanceof Bootstrap)) return respondFailure(begun);
   const boundary = Buffer.from(context.random.bytes(BOUNDARY_BYTES)).toString("hex");
   const headers = bootstrapHeaders(begun, boundary);
+  const { snapshot, facts } = begun;
+  const messageBytes = facts.tail - facts.earliest, snapshotBytes = snapshot?.object.length ?? 0;
+  if (snapshotBytes + messageBytes > limit) {
+    begun.end();
+    delete headers[CONTENT_TYPE];
+    headers[STREAM_CONTENT_TYPE] = facts.contentType;
+    // A read from this offset has the messages. One from `-1` has the rows of a compacted stream.
+    headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
+    return respond(204, headers);
+  }
   if (isHead) {
     begun.end();
     return respond(200, headers);
   }
-  const { snapshot, facts } = begun;
   const pieces = snapshot && new SnapshotPieces(
     context.outgoing,
     (at, length) => begun.fetch(snapshot, at, length),
@@ -80,7 +98,7 @@ async function beginReply(
   }
   const parts = new MultipartMessages(boundary, facts.contentType, facts.json);
   const first = { opening: parts.first(snapshot?.contentType ?? DEFAULT_CONTENT_TYPE), pieces };
-  const chunks = new BootstrapChunks(context, begun, parts, facts.tail - facts.earliest, first);
+  const chunks = new BootstrapChunks(context, begun, parts, messageBytes, first);
   return respond(200, headers, chunks.body());
 }
 
@@ -116,6 +134,7 @@ function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): Hea
   headers[STREAM_SNAPSHOT_OFFSET] = snapshot === undefined
     ? "-1"
     : offsetText(facts, snapshot.offset);
+  if (snapshot !== undefined) headers[STREAM_SNAPSHOT_LENGTH] = String(snapshot.object.length);
   if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
   headers[STREAM_UP_TO_DATE] = "true";
   headers[CACHE_CONTROL] = "no-store";

@@ -1,8 +1,8 @@
 import type { ErrorCode } from "../../protocol/mod.ts";
-import { anyJson, BYTES, text } from "../../protocol/schema.ts";
+import { anyJson, BYTES, integer, text } from "../../protocol/schema.ts";
 import { READ, type Routes, SNAPSHOT } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { header, inPath, type Parameter, required } from "../openapi/description.ts";
+import { header, inPath, inQuery, type Parameter, required } from "../openapi/description.ts";
 import {
   ANY_DATA,
   CERTAIN_TAIL,
@@ -25,7 +25,22 @@ const AT_OFFSET: readonly Parameter[] = [
   inPath("offset", position("The snapshot stands for all messages before this offset.")),
   ...IF_INCARNATION,
 ];
-const SNAPSHOT_HEADERS = [...CERTAIN_TAIL, required(SNAPSHOT_OFFSET), UP_TO_DATE, ETAG];
+const SNAPSHOT_LENGTH = header(
+  "Stream-Snapshot-Length",
+  integer("The length of the whole snapshot, before any compression."),
+);
+const SNAPSHOT_HEADERS = [
+  ...CERTAIN_TAIL,
+  ...[SNAPSHOT_OFFSET, SNAPSHOT_LENGTH].map(required),
+  UP_TO_DATE,
+  ETAG,
+];
+const BOOTSTRAP_HEADERS = [
+  ...CERTAIN_TAIL,
+  UP_TO_DATE,
+  header("Stream-Snapshot-Offset", text("The offset of the snapshot, or `-1`.")),
+  SNAPSHOT_LENGTH,
+];
 const NO_SNAPSHOT: readonly ErrorCode[] = [...NO_STREAM, "snapshot_not_found"];
 
 /** Routes of snapshots. */
@@ -130,22 +145,26 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       open: "briefly",
       operation: OPERATION.bootstrap,
       handle: bootstrap,
-      parameters: IF_INCARNATION,
+      parameters: [
+        inQuery("limit", integer("Return 204 if the snapshot and the messages have more bytes.")),
+        ...IF_INCARNATION,
+      ],
       responses: {
         200: {
           meaning: "The snapshot, or an empty part without one, and then a part for each message.",
-          headers: [
-            ...CERTAIN_TAIL,
-            UP_TO_DATE,
-            FIRST_OFFSET,
-            header("Stream-Snapshot-Offset", text("The offset of the snapshot, or `-1`.")),
-            EARLIEST_OFFSET,
-            ETAG,
-          ],
+          headers: [...BOOTSTRAP_HEADERS, FIRST_OFFSET, EARLIEST_OFFSET, ETAG],
           content: { "multipart/mixed": BYTES },
         },
+        204: {
+          meaning: "It exceeds `limit`. Read the snapshot, and from `Stream-Earliest-Offset` on.",
+          headers: [
+            ...BOOTSTRAP_HEADERS,
+            required(EARLIEST_OFFSET),
+            required(header("Stream-Content-Type", text("The content type of the stream."))),
+          ],
+        },
       },
-      errors: [...NO_STREAM, ...RANGE_ERRORS],
+      errors: [...NO_STREAM, ...RANGE_ERRORS, "invalid_limit"],
     },
   },
 };

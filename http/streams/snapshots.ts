@@ -22,6 +22,7 @@ import {
   STREAM_CLOSED,
   STREAM_INCARNATION,
   STREAM_NEXT_OFFSET,
+  STREAM_SNAPSHOT_LENGTH,
   STREAM_SNAPSHOT_OFFSET,
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
@@ -179,13 +180,14 @@ async function find(
   return { ...found, snapshot };
 }
 
-function snapshotHeaders(facts: StreamFacts, { offset }: StreamSnapshot): HeaderMap {
+function snapshotHeaders(facts: StreamFacts, { offset, length }: StreamSnapshot): HeaderMap {
   const headers: HeaderMap = {
     [ACCEPT_RANGES]: "bytes",
     // The data never changes, but the snapshot can be deleted, and the headers change with the
     // stream.
     [CACHE_CONTROL]: "no-cache",
     [STREAM_SNAPSHOT_OFFSET]: offsetText(facts, offset),
+    [STREAM_SNAPSHOT_LENGTH]: String(length),
     [STREAM_NEXT_OFFSET]: offsetText(facts, offset),
     [STREAM_INCARNATION]: facts.incarnation,
   };
