@@ -8,6 +8,7 @@ import type { HttpSettings } from "./settings.ts";
 import type { BodyReader } from "./transport/body.ts";
 import type { Outgoing } from "./transport/outgoing.ts";
 import type { PageQueue } from "./transport/page_queue.ts";
+import type { ReplyCache } from "./transport/reply_cache.ts";
 import type { RecentReads } from "./transport/shared_body.ts";
 import type { StalledClients } from "./transport/stalled_clients.ts";
 
@@ -33,6 +34,8 @@ export interface SharedContext {
   readonly bodies: BodyReader;
   /** Bodies of recent responses, which readers of the same data share. */
   readonly recentReads: RecentReads;
+  /** Pieces of recently sent snapshots, and compressed states. */
+  readonly replyCache: ReplyCache;
   /** Schedules the work of serving readers, so that it doesn't delay writes. */
   readonly fanOut: FanOut;
   /** Accounts for response data that clients haven't read yet. */

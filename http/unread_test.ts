@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
+import { gunzipSync } from "node:zlib";
 import * as Y from "yjs";
 import { Exchange } from "./exchange.ts";
 import type { Reply } from "./reply.ts";
@@ -159,6 +160,11 @@ const LARGE: Readonly<Record<string, Readonly<Record<string, Large>>>> = {
   },
   "GET /{bucket}/{stream}/state": {
     "": { fill: state, path: "/orders/1/state" },
+    "compressed": {
+      fill: (node) => fold(node, "1", { builtin: "latest-by-key" }, ROWS),
+      path: "/orders/1/state",
+      headers: GZIP,
+    },
     "of a table": { fill: table, path: "/orders/1/state" },
   },
   "GET /{bucket}/{stream}/fold": { "": module("/orders/1/fold") },
@@ -313,6 +319,31 @@ for (const [route, kinds] of Object.entries(LARGE)) {
   }
 }
 
+for (const path of [`/orders/1/snapshot/${AT}`, "/orders/1/bootstrap"]) {
+  Deno.test(`stalled readers of a compressed ${path} share its counted segment`, async () => {
+    await using node = await GuardedNode.start({ outgoingBytesMax: 16 * BUDGET_BYTES });
+    const { clock, plane: { context: { outgoing } } } = node.given;
+    await node.prepare("PUT", "/v1/stream/orders/1", BYTES, "ab");
+    await node.prepare("PUT", `/orders/1/snapshot/${AT}`, BYTES, JSON.stringify(ROWS).repeat(3));
+    const stalled: Reader[] = [];
+    const stall = async () => {
+      for (let n = 0; n < READERS; n++) {
+        stalled.push(
+          await (await Reader.open(node, { method: "GET", path, headers: GZIP })).begin(),
+        );
+      }
+      return { counted: outgoing.bytes, held: bufferBytes() };
+    };
+    const first = await stall(), second = await stall();
+    assert.ok(first.counted > 400 * KIB && first.counted < 800 * KIB, `${first.counted} bytes`);
+    assert.ok(second.counted - first.counted <= READERS * KIB, `${second.counted} bytes count`);
+    assert.ok(second.held - first.held <= BLUR_BYTES, `${second.held - first.held} more are held`);
+    for (const reader of stalled) await reader.leave();
+    await clock.run(100);
+    assert.equal(outgoing.bytes, 0);
+  });
+}
+
 /** Routes whose results are bytes, but are a document like those of `respondJson()`. */
 const RESULTS = ["POST /{bucket}/{stream}/append-batch", "POST /__ursula/writes"];
 
@@ -390,6 +421,31 @@ Deno.test("a cached page that goes out in one piece counts until the runtime has
   sending.resolve();
   await clock.run(1);
   assert.equal(outgoing.bytes, 0);
+});
+
+Deno.test("states and documents are compressed, and 304 repeats their weak tag", async () => {
+  await using node = await GuardedNode.start();
+  await state(node, "s");
+  const paths = ["/orders/s/state", await document(node), "/v1/yjs/orders/docs/1?offset=-1"];
+  for (const path of paths) {
+    const get = async (headers: object) => {
+      const response = await node.send({
+        method: "GET",
+        path,
+        headers: { ...headers, ...bearer("all") },
+      });
+      return { response, bytes: await node.given.clock.until(response.bytes()) };
+    };
+    const plain = await get({}), packed = await get(GZIP);
+    assert.ok(packed.bytes.length < 20 * KIB && gunzipSync(packed.bytes).equals(plain.bytes));
+    const etag = `W/${plain.response.headers.get("etag")}`;
+    const again = await get({ ...GZIP, "if-none-match": etag });
+    assert.equal(again.response.status, 304);
+    for (const { response: { headers } } of [packed, again]) {
+      assert.deepEqual([headers.get("etag"), headers.get("vary")], [etag, "accept-encoding"]);
+    }
+  }
+  assert.equal(node.given.plane.context.outgoing.bytes, 0);
 });
 
 /** For each kind of shared buffer: how to create one, and all ways to read it. */

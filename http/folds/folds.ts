@@ -25,7 +25,6 @@ import {
   CONTENT_TYPE,
   ERRORS,
   ETAG,
-  IF_NONE_MATCH,
   parseDecimal,
   parseOffset,
   parseSize,
@@ -54,7 +53,6 @@ import {
   TOTALS_FOLD,
 } from "../../stream/mod.ts";
 import { keyOrDraft } from "../copies/drafts.ts";
-import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { parseObject } from "../json_object.ts";
 import { isBeyondTail, offsetText } from "../offsets.ts";
@@ -71,8 +69,10 @@ import {
   respondFailure,
   respondJson,
   tailHeaders,
+  varyBy,
 } from "../reply.ts";
 import { incarnationOf } from "../streams/read_request.ts";
+import { respondIfUnchanged } from "../transport/compress.ts";
 import { respondNamed } from "../transport/named_replies.ts";
 import type { NamedBytes } from "../transport/outgoing.ts";
 import { isTrue } from "../streams/write_request.ts";
@@ -203,13 +203,12 @@ export async function getState(
     return respondError("fold_failed", { [STREAM_FOLD_ERROR]: failureText(failure) });
   }
   const headers = stateHeaders(found);
-  if (matchesEtag(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
-    return respond(304, headers);
-  }
+  const unchanged = respondIfUnchanged(request, headers);
+  if (unchanged !== undefined) return unchanged;
   headers[CONTENT_TYPE] = settings.contentType;
   headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
   if (state === undefined) return respond(200, headers);
-  return respondNamed(context.outgoing, headers, namedState(found));
+  return respondNamed(context, request, headers, namedState(found));
 }
 
 /** Returns a fold's state under the name by which its readers share it. */
@@ -231,6 +230,7 @@ export function stateHeaders(found: Found): HeaderMap {
   else headers[STREAM_UP_TO_DATE] = "true";
   if (failure !== undefined) headers[STREAM_FOLD_ERROR] = failureText(failure);
   headers[ETAG] = stateTag(found);
+  varyBy(headers, "accept-encoding");
   return headers;
 }
 

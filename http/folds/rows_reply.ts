@@ -12,9 +12,13 @@ import { rowsBody } from "../state_events/mod.ts";
 import { respondEncoded } from "../streams/page.ts";
 import { addsOffsets, type ReadParams } from "../streams/read_request.ts";
 import { encodeBody, negotiate } from "../transport/compress.ts";
-import type { Encoding } from "../transport/encoders.ts";
-import { respondHeld, respondNotAdmitted } from "../transport/named_replies.ts";
-import { type HeldBytes, type Outgoing, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
+import {
+  holdEncoded,
+  respondHeld,
+  respondNotAdmitted,
+  whileHeld,
+} from "../transport/named_replies.ts";
+import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import type { RowsPlan } from "../transport/rows.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import type { Compacted } from "./compacted.ts";
@@ -42,36 +46,9 @@ export function respondRows(
     return respondHeld(outgoing, headers, outgoing.hold(rows));
   }
   headers["content-encoding"] = encoding;
-  return holdEncoded(outgoing, outgoing.hold(rows), name, encoding, body)
-    .then((held) => respondHeld(outgoing, headers, held));
-}
-
-/**
- * Compresses rows, and holds the result. The rows stay held as long, so that readers who need them
- * in another form aren't refused.
- */
-async function holdEncoded(
-  outgoing: Outgoing,
-  rows: HeldBytes,
-  name: string,
-  encoding: Encoding,
-  body: Compacted["body"],
-): Promise<HeldBytes> {
-  try {
-    const encoded = await encodeBody(encoding, body);
-    const { bytes, release } = outgoing.hold({
-      name,
-      bytes: encoded instanceof SharedBody ? encoded.bytes : encoded,
-    });
-    return {
-      bytes,
-      release() {
-        release();
-        rows.release();
-      },
-    };
-  } catch (reason) {
-    rows.release();
-    throw reason;
-  }
+  const held = outgoing.hold(rows);
+  return whileHeld(held, encodeBody(encoding, body)).then((encoded) => {
+    const bytes = encoded instanceof SharedBody ? encoded.bytes : encoded;
+    return respondHeld(outgoing, headers, holdEncoded(outgoing, held, { name, bytes }));
+  });
 }

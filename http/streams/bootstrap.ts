@@ -17,7 +17,6 @@ import {
 import { DEFAULT_CONTENT_TYPE, type ReadPlan, type StreamKey } from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
-import type { HttpRequest } from "../request.ts";
 import { offsetText } from "../offsets.ts";
 import {
   CLIENT_DATA_CSP,
@@ -27,12 +26,22 @@ import {
   respondError,
   respondFailure,
   tailHeaders,
+  varyBy,
 } from "../reply.ts";
+import type { HttpRequest } from "../request.ts";
+import { acceptsGzip } from "../transport/compress.ts";
 import { BootstrapChunks } from "./bootstrap_chunks.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { MultipartMessages } from "./multipart.ts";
 import { parseRead } from "./read_request.ts";
-import { respondCurrent, SnapshotPieces } from "./snapshot_pieces.ts";
+import {
+  respondCurrent,
+  sharedFetch,
+  SnapshotPieces,
+  type SnapshotSource,
+  sourceOf,
+} from "./snapshot_pieces.ts";
+import { SnapshotSegments } from "./snapshot_segments.ts";
 
 /**
  * The number of random bytes in a multipart boundary. If the boundary could be guessed, a message
@@ -85,32 +94,48 @@ async function beginReply(
     begun.end();
     return respond(200, headers);
   }
-  const pieces = snapshot && new SnapshotPieces(
-    context.outgoing,
-    (at, length) => begun.fetch(snapshot, at, length),
-    0,
-    snapshot.object.length,
-  );
-  const failure = await pieces?.fetchFirst();
-  if (failure !== undefined) {
+  const isAccepted = acceptsGzip(request);
+  const source = snapshot &&
+    sourceOf(key, facts, snapshot.object, (at, length) => begun.fetch(snapshot, at, length));
+  const pieces = source && await beginSnapshot(context, source, isAccepted);
+  if (pieces !== undefined && "unavailable" in pieces) {
     begun.end();
-    return failure;
+    return pieces;
   }
   const parts = new MultipartMessages(boundary, facts.contentType, facts.json);
-  const first = { opening: parts.first(snapshot?.contentType ?? DEFAULT_CONTENT_TYPE), pieces };
+  const opening = parts.first(snapshot?.contentType ?? DEFAULT_CONTENT_TYPE);
+  const first = { opening, pieces, length: snapshotBytes };
   const chunks = new BootstrapChunks(context, begun, parts, messageBytes, first);
-  return respond(200, headers, chunks.body());
+  return await chunks.respond(headers, isAccepted);
+}
+
+/** Fetches the beginning of a snapshot, while a failure can still have an error status. */
+async function beginSnapshot(
+  context: SharedContext,
+  source: SnapshotSource,
+  mayCompress: boolean,
+): Promise<SnapshotSegments | SnapshotPieces | Unavailable> {
+  const segments = mayCompress ? await SnapshotSegments.begin(context, source) : undefined;
+  if (segments !== undefined) return segments;
+  const fetch = sharedFetch(context.replyCache, source);
+  const pieces = new SnapshotPieces(context.outgoing, fetch, 0, source.length);
+  return await pieces.fetchFirst() ?? pieces;
 }
 
 /** Content type of a response with a part for each message. */
 export const PARTS_TYPE = "multipart/mixed";
 
-/** Returns the messages of a plan, each in a part of its own. Undefined if they no longer exist. */
+/**
+ * Returns the messages of a plan, each in a part of its own. Undefined if they no longer exist.
+ *
+ * @param mayCompress whether the client accepts gzip, and `headers` have `Vary` for that
+ */
 export async function respondParts(
   context: SharedContext,
   key: StreamKey,
   { facts: { incarnation }, from, next: to }: ReadPlan,
   headers: HeaderMap,
+  mayCompress = false,
 ): Promise<Reply | undefined> {
   const part = { from, to };
   const begun = await context.streams.bootstrap({ key, incarnation, part, touch: false });
@@ -124,7 +149,7 @@ export async function respondParts(
   const { contentType, json } = facts;
   const offsets = { from, textOf: (position: number) => offsetText(facts, position) };
   const parts = new MultipartMessages(boundary, contentType, json, offsets);
-  return respond(200, headers, new BootstrapChunks(context, begun, parts, to - from).body());
+  return await new BootstrapChunks(context, begun, parts, to - from).respond(headers, mayCompress);
 }
 
 function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): HeaderMap {
@@ -138,5 +163,6 @@ function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): Hea
   if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
   headers[STREAM_UP_TO_DATE] = "true";
   headers[CACHE_CONTROL] = "no-store";
+  varyBy(headers, "accept-encoding");
   return headers;
 }

@@ -2,14 +2,26 @@ import { type BootstrapStretch, STRETCH_BYTES } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { Bootstrap } from "../../node/streams/streams.ts";
 import type { SharedContext } from "../context.ts";
+import { type HeaderMap, type Reply, respond } from "../reply.ts";
+import { COMPRESSED_BYTES_MIN, markGzip } from "../transport/compress.ts";
+import {
+  compresses,
+  gzipPieces,
+  type NextSegment,
+  SAVED_PART_MIN,
+  segmentOf,
+} from "../transport/gzip_segments.ts";
 import type { Holding, Outgoing, Piece } from "../transport/outgoing.ts";
 import { CHUNK_BYTES, type MultipartMessages } from "./multipart.ts";
-import type { SnapshotPieces } from "./snapshot_pieces.ts";
+import { PIECE_BYTES, SnapshotPieces } from "./snapshot_pieces.ts";
+import { hasRoomToCompress, SnapshotSegments } from "./snapshot_segments.ts";
 
 /** Length of the line break before each boundary except the first. */
 const LINE_BREAK_BYTES = 2;
 /** Rendering the headers of a part takes about as long as sending this many bytes. */
 const PART_COST = 1024;
+/** The size of chunks while memory is ample. */
+const AMPLE_CHUNK_BYTES = 256 * 1024;
 /** How often to tell the stream's group that the client is still reading the bootstrap response. */
 const KEEP_ALIVE_MS = 10_000;
 
@@ -18,7 +30,8 @@ export interface SnapshotPart {
   /** Its boundary and headers. */
   readonly opening: Uint8Array;
   /** Undefined if the stream has no snapshot. */
-  readonly pieces: SnapshotPieces | undefined;
+  readonly pieces: SnapshotPieces | SnapshotSegments | undefined;
+  readonly length: number;
 }
 
 /**
@@ -39,6 +52,8 @@ export class BootstrapChunks {
   /** The bytes of messages after the stretch that is being sent. */
   #bytesLeft: number;
   #ahead: Promise<Awaited<ReturnType<Bootstrap["next"]>>> | undefined;
+  /** The memory of the stretch that is being sent. */
+  #stretchBytes = 0;
   #hasBegun = false;
   #renewedMs: number;
 
@@ -61,15 +76,62 @@ export class BootstrapChunks {
     this.#renewedMs = clock.monotonicMs();
   }
 
-  /** Creates the body, which renews the bootstrap until it ends. Call this once. */
-  body(): ReadableStream<Uint8Array> {
-    if (this.#snapshot?.pieces === undefined) this.#prefetch();
+  /** Creates the response, whose body renews the bootstrap until it ends. Call this once. */
+  async respond(headers: HeaderMap, acceptsGzip: boolean): Promise<Reply> {
+    const pieces = this.#snapshot?.pieces;
+    const isCompressed = pieces instanceof SnapshotSegments ||
+      (acceptsGzip && await this.#messagesCompress());
+    if (pieces === undefined) this.#prefetch();
+    if (!isCompressed) return respond(200, headers, this.#body(() => this.#next()));
+    markGzip(headers);
+    return respond(200, headers, this.#body(gzipPieces(() => this.#nextSegment())));
+  }
+
+  /** Guesses from the first stretch whether compressing only the messages is worth it. */
+  async #messagesCompress(): Promise<boolean> {
+    const messageBytes = this.#bytesLeft;
+    if (!hasRoomToCompress(this.#outgoing, messageBytes)) return false;
+    this.#prefetch();
+    const first = await this.#ahead?.catch(() => undefined);
+    if (first === undefined || !("bytes" in first)) return false;
+    const { bytes, ends } = first, stretches = messageBytes / bytes.length;
+    const openingBytes = ends.length * this.#parts.openingBytes * stretches;
+    const savedBytes = openingBytes + (compresses(bytes) ? messageBytes / 2 : 0);
+    const length = (this.#snapshot?.length ?? 0) + messageBytes + openingBytes;
+    return length >= COMPRESSED_BYTES_MIN && savedBytes >= length * SAVED_PART_MIN;
+  }
+
+  #body(next: () => Promise<Piece>): ReadableStream<Uint8Array> {
     // The cost of a chunk is only known once it is rendered.
-    return this.#outgoing.stream(0, () => this.#next(), 0, {
+    return this.#outgoing.stream(0, next, 0, {
       // A slow client may not ask for a chunk before the group would give up on the bootstrap.
       onCheck: () => this.#renew(),
       onEnd: () => this.#end(),
     });
+  }
+
+  async #nextSegment(): Promise<NextSegment> {
+    const outgoing = this.#outgoing, pieces = this.#snapshot?.pieces;
+    const isSnapshot = this.#hasBegun && pieces?.isDone === false;
+    if (isSnapshot && pieces instanceof SnapshotSegments) {
+      this.#renew();
+      const segment = await pieces.next();
+      await outgoing.turn(segment.deflated.length);
+      return { segment, isLast: false };
+    }
+    const { piece, isLast } = await this.#next();
+    // A snapshot comes in plain pieces if it is too large or too random to be compressed.
+    const segment = await segmentOf(
+      outgoing,
+      piece,
+      isSnapshot && piece.length >= COMPRESSED_BYTES_MIN,
+    );
+    this.#current.set(this.#stretchBytes + segment.deflated.length);
+    return { segment, isLast };
+  }
+
+  get #chunkBytes(): number {
+    return this.#outgoing.replyBytesMax >= PIECE_BYTES ? AMPLE_CHUNK_BYTES : CHUNK_BYTES;
   }
 
   async #next(): Promise<Piece> {
@@ -77,8 +139,8 @@ export class BootstrapChunks {
     const isFirst = !this.#hasBegun, snapshot = this.#snapshot;
     this.#hasBegun = true;
     if (isFirst && snapshot !== undefined) return { piece: snapshot.opening, isLast: false };
-    if (snapshot?.pieces?.isDone === false) {
-      const piece = await snapshot.pieces.next(CHUNK_BYTES);
+    if (snapshot?.pieces instanceof SnapshotPieces && !snapshot.pieces.isDone) {
+      const piece = await snapshot.pieces.next(this.#chunkBytes);
       await this.#outgoing.turn(piece.length);
       return { piece, isLast: false };
     }
@@ -90,12 +152,13 @@ export class BootstrapChunks {
   /** Returns undefined after the last message. */
   async #nextMessages(): Promise<Uint8Array | undefined> {
     const parts = this.#parts;
-    let chunk = parts.render();
+    let chunk = parts.render(this.#chunkBytes);
     while (chunk === undefined) {
       if (this.#bytesLeft === 0) return undefined;
       await this.#nextStretch();
-      chunk = parts.render();
+      chunk = parts.render(this.#chunkBytes);
     }
+    this.#current.set(this.#stretchBytes + chunk.buffer.byteLength);
     await this.#outgoing.turn(chunk.length + parts.partsInChunk * PART_COST);
     return chunk;
   }
@@ -110,7 +173,8 @@ export class BootstrapChunks {
     }
     this.#parts.setStretch(next);
     this.#fetched.set(0);
-    this.#current.set(footprintOf(next) + CHUNK_BYTES);
+    this.#stretchBytes = footprintOf(next);
+    this.#current.set(this.#stretchBytes);
     this.#bytesLeft -= next.bytes.length;
     this.#prefetch();
   }
@@ -118,7 +182,7 @@ export class BootstrapChunks {
   /** Fetches the next messages while the client reads others, unless memory is short. */
   #prefetch(): void {
     const outgoing = this.#outgoing;
-    if (this.#bytesLeft === 0 || outgoing.isFullOfUnread) return;
+    if (this.#ahead !== undefined || this.#bytesLeft === 0 || outgoing.isFullOfUnread) return;
     if (!outgoing.hasRoomFor(STRETCH_BYTES)) return;
     this.#ahead = this.#fetch();
     // A failure ends the body once the client gets there, which it may never do.

@@ -371,7 +371,8 @@ Deno.test("bootstrap() counts its stretches, and only prefetches with ample memo
   const node = await given();
   await node.make("demo/a", Array.from({ length: 16 }, () => "x".repeat(65_536)));
   const { outgoing } = node.plane.context, others = outgoing.holding();
-  for (const [taken, stretches] of [[0, 2], [outgoing.bytesMax, 1]] as const) {
+  // With ample memory, a chunk is as long as a stretch.
+  for (const [taken, stretches] of [[0, 3], [outgoing.bytesMax, 1]] as const) {
     others.set(taken);
     const reader = (await node.ask("GET", "/demo/a/bootstrap", undefined, {})).body?.getReader();
     assert.ok(reader !== undefined);

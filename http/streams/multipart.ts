@@ -3,6 +3,8 @@ import { OFFSET_DIGITS } from "../../protocol/mod.ts";
 
 /** Size of the response's chunks. A client that takes too long to read one is disconnected. */
 export const CHUNK_BYTES = 64 * 1024;
+/** Up to this length, a loop copies a message faster than a view of it can be created. */
+const LOOP_BYTES_MAX = 64;
 
 /** A template for a part's offset header. The zeros are overwritten for each part. */
 const OFFSET_HEADER = `Stream-First-Offset: ${"0".repeat(OFFSET_DIGITS)}`;
@@ -44,7 +46,6 @@ export class MultipartMessages {
   readonly #offsetEnd: number;
   /** The length of the comma after each stored message: 1 for JSON, otherwise 0. */
   readonly #commaBytes: number;
-  readonly #chunkBytes: number;
   readonly #offsets: PartOffsets | undefined;
   /** The stream position at which the current stretch (a run of message bytes) begins. */
   #from: number;
@@ -58,6 +59,8 @@ export class MultipartMessages {
   #time = 0;
   /** The start of the minute for which a timestamp was last formatted. */
   #minuteMs = 0;
+  /** The timestamp that `#timed` has. */
+  #timedMs = 0;
 
   /** @param contentType of the messages */
   constructor(boundary: string, contentType: string, isJson: boolean, offsets?: PartOffsets) {
@@ -70,7 +73,11 @@ export class MultipartMessages {
     this.#opening = latin1(headers + BLANK_LINE);
     this.#timed = latin1(`${headers}\r\n${TIME_HEADER}${BLANK_LINE}`);
     this.#commaBytes = isJson ? 1 : 0;
-    this.#chunkBytes = Math.max(CHUNK_BYTES, 2 * this.#timed.length);
+  }
+
+  /** The length of the boundary and headers before a message. */
+  get openingBytes(): number {
+    return this.#timed.length;
   }
 
   /** Returns the start of the first part. */
@@ -91,10 +98,11 @@ export class MultipartMessages {
   }
 
   /** Returns the next chunk of output for the current run of messages; undefined after the last. */
-  render(): Uint8Array | undefined {
+  render(bytesMax: number = CHUNK_BYTES): Uint8Array | undefined {
     const { bytes, ends } = this.#stretch;
     if (this.#at === bytes.length) return undefined;
-    const chunk = new Uint8Array(Math.min(this.#chunkBytes, this.#bytesLeft));
+    const chunkBytes = Math.max(bytesMax, 2 * this.#timed.length);
+    const chunk = new Uint8Array(Math.min(chunkBytes, this.#bytesLeft));
     let filled = 0;
     this.partsInChunk = 0;
     while (this.#at < bytes.length) {
@@ -113,7 +121,9 @@ export class MultipartMessages {
       const end = ends[this.#next];
       const limit = end === undefined ? bytes.length : end - this.#commaBytes;
       const length = Math.min(limit - this.#at, chunk.length - filled);
-      chunk.set(bytes.subarray(this.#at, this.#at + length), filled);
+      const at = this.#at;
+      if (length > LOOP_BYTES_MAX) chunk.set(bytes.subarray(at, at + length), filled);
+      else for (let i = 0; i < length; i++) chunk[filled + i] = bytes[at + i] as number;
       filled += length;
       this.#at += length;
       if (this.#at < limit) break;
@@ -134,6 +144,8 @@ export class MultipartMessages {
     const timeMs = times[this.#time + 1] ?? 0;
     if (timeMs === 0) return this.#opening;
     const timed = this.#timed;
+    if (timeMs === this.#timedMs) return timed;
+    this.#timedMs = timeMs;
     const end = timed.length - BLANK_LINE.length;
     const ms = timeMs % 60_000;
     // Only format the date when the minute changes: it costs as much as the rest of a part.

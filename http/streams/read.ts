@@ -41,8 +41,9 @@ import {
   respondError,
   respondFailure,
   respondOutlasted,
+  varyBy,
 } from "../reply.ts";
-import { acceptsEncoding } from "../transport/compress.ts";
+import { acceptsEncoding, acceptsGzip } from "../transport/compress.ts";
 import type { Release } from "../transport/page_queue.ts";
 import { type Found, readInTurn, useInTurn } from "../turns.ts";
 import { respondParts } from "./bootstrap.ts";
@@ -126,7 +127,9 @@ function respondWithPlan(reader: Reader, plan: ReadPlan, wasImmediate: boolean):
   if (wantsParts(params, request.headers)) {
     const replyPlan = replyPlanOf(plan, params);
     const headers = planHeaders(replyPlan, params, request);
-    return replyOrPlanAgain(reader, respondParts(context, key, replyPlan, headers));
+    varyBy(headers, "accept-encoding");
+    const reply = respondParts(context, key, replyPlan, headers, acceptsGzip(request));
+    return replyOrPlanAgain(reader, reply);
   }
   sendOrWait(reader, new Page(context, request, key, params, plan, wasImmediate), false);
 }

@@ -1,16 +1,59 @@
 import { isSuperseded, type Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { retryWhile } from "../../node/routing/retry.ts";
+import type { ObjectName, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { type Reply, respondFailure } from "../reply.ts";
 import { ownBytes } from "../transport/client_bytes.ts";
 import type { Holding, Outgoing } from "../transport/outgoing.ts";
+import type { ReplyCache } from "../transport/reply_cache.ts";
 
 /** Size of the pieces that are fetched, unless memory for responses is short. */
-const PIECE_BYTES = 1024 * 1024;
+export const PIECE_BYTES = 1024 * 1024;
 const EMPTY = new Uint8Array(0);
 
 /** Returns `length` bytes, beginning at `offset`. */
 export type FetchBytes = (offset: number, length: number) => Promise<Uint8Array | Unavailable>;
+
+/** The bytes of a snapshot that a lookup has found. */
+export interface SnapshotSource {
+  /** The same for all readers of these bytes, and for no others. */
+  readonly name: string;
+  readonly length: number;
+  readonly fetch: FetchBytes;
+}
+
+/** Names the bytes of a stream's object. A copy of the stream can have the same incarnation. */
+export function sourceOf(
+  key: StreamKey,
+  { incarnation }: StreamFacts,
+  { number, term, length }: ObjectName,
+  fetch: FetchBytes,
+): SnapshotSource {
+  return { name: `${key} ${incarnation} ${term} ${number}`, length, fetch };
+}
+
+/** Whether this range is one that all readers fetch while memory is ample. */
+export function isWholePiece(source: SnapshotSource, at: number, length: number): boolean {
+  return at % PIECE_BYTES === 0 && length === Math.min(PIECE_BYTES, source.length - at);
+}
+
+/** Fetches whole pieces once for all readers, if the cache has room for the snapshot. */
+export function sharedFetch(cache: ReplyCache, source: SnapshotSource): FetchBytes {
+  if (source.length >= cache.bytesMax) return source.fetch;
+  return (at, length) => {
+    if (!isWholePiece(source, at, length)) return source.fetch(at, length);
+    return cache.get(
+      `${source.name} ${at}`,
+      () => source.fetch(at, length).then((got) => "unavailable" in got ? got : ownBytes(got)),
+      (got) => "unavailable" in got ? undefined : got.buffer.byteLength,
+    );
+  };
+}
+
+/** The error that ends a response which has already begun. */
+export function unreadable({ unavailable }: Unavailable): Error {
+  return new Error(`cannot read the snapshot: ${unavailable}`);
+}
 
 /**
  * Responds with a snapshot. A small one is gone as soon as a newer one replaces it, so `attempt` is
@@ -65,7 +108,7 @@ export class SnapshotPieces {
   /** Returns the next bytes. @throws Error if they can't be fetched */
   async next(bytesMax = Infinity): Promise<Uint8Array> {
     const failure = this.#rest.length > 0 ? undefined : await this.#fetchPiece();
-    if (failure !== undefined) throw new Error(`cannot read the snapshot: ${failure.unavailable}`);
+    if (failure !== undefined) throw unreadable(failure);
     const rest = this.#rest;
     // Even an empty view would keep the piece in memory.
     this.#rest = rest.length > bytesMax ? rest.subarray(bytesMax) : EMPTY;
@@ -86,6 +129,6 @@ export class SnapshotPieces {
     if ("unavailable" in found) return found;
     this.#rest = ownBytes(found);
     this.#at += found.length;
-    this.#holding.set(this.#rest.buffer.byteLength);
+    this.#holding.share(this.#rest);
   }
 }

@@ -10,7 +10,6 @@ import {
   CONTENT_TYPE,
   type ErrorCode,
   ETAG,
-  IF_NONE_MATCH,
   IF_RANGE,
   LOCATION,
   parseEventId,
@@ -28,14 +27,12 @@ import {
 } from "../../protocol/mod.ts";
 import {
   DEFAULT_CONTENT_TYPE,
-  JsonCheck,
-  mediaType,
   offsetAt,
   positionAt,
   type StreamFacts,
+  type StreamKey,
   type StreamSnapshot,
 } from "../../stream/mod.ts";
-import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { childOf } from "../location.ts";
 import { offsetText } from "../offsets.ts";
@@ -47,22 +44,29 @@ import {
   respondError,
   respondFailure,
   tailHeaders,
+  varyBy,
 } from "../reply.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
-import type { Outgoing } from "../transport/outgoing.ts";
+import { acceptsGzip, markGzip, respondIfUnchanged } from "../transport/compress.ts";
+import { gzipOf, gzipPieces } from "../transport/gzip_segments.ts";
+import { type Outgoing, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import type { SnapshotsContext } from "./context.ts";
-import { markLength } from "./json_cause.ts";
 import { incarnationOf } from "./read_request.ts";
 import { readSnapshotBody } from "./snapshot_body.ts";
-import { type FetchBytes, respondCurrent, SnapshotPieces } from "./snapshot_pieces.ts";
+import { SnapshotCheck } from "./snapshot_check.ts";
+import {
+  type FetchBytes,
+  respondCurrent,
+  sharedFetch,
+  SnapshotPieces,
+  sourceOf,
+} from "./snapshot_pieces.ts";
+import { isCompressible, SnapshotSegments } from "./snapshot_segments.ts";
 import { unexpectedResult } from "./write_reply.ts";
-import { contentTypeProblem, invalidJson, isMediaType } from "./write_request.ts";
+import { contentTypeProblem, isMediaType } from "./write_request.ts";
 
 /** The number of Base64 characters of the digest (96 bits) that go into the entity tag. */
 const DIGEST_LETTERS = 16;
-
-/** The media types that promise one JSON value (RFC 6839). */
-const JSON_TYPES = /^application\/json$|\+json$/;
 
 type Found = FoundSnapshot & { readonly snapshot: StreamSnapshot };
 
@@ -106,10 +110,23 @@ async function snapshotReply(
   if (offset === undefined) return respondSnapshotError("invalid_offset");
   const found = await find(context, request, route, query, route.offset);
   if ("status" in found) return found;
-  const { facts, snapshot } = found;
-  if (snapshot.offset !== positionAt(facts.gaps, offset)) {
-    return respondError("snapshot_not_found", tailHeaders(facts));
+  if (found.snapshot.offset !== positionAt(found.facts.gaps, offset)) {
+    return respondError("snapshot_not_found", tailHeaders(found.facts));
   }
+  return await respondSnapshot(context, request, route.key, found);
+}
+
+/**
+ * Answers a `GET` or `HEAD` with a snapshot that has just been found: conditionally, in part or
+ * compressed. Call this within {@linkcode respondCurrent}.
+ */
+export async function respondSnapshot(
+  context: SnapshotsContext,
+  request: HttpRequest,
+  key: StreamKey,
+  found: Found,
+): Promise<Reply | Unavailable> {
+  const { facts, snapshot } = found, { length } = snapshot;
   const headers = snapshotHeaders(facts, snapshot);
   // As for reads, a response with other headers needs another tag, because caches keep the old
   // headers after 304.
@@ -119,8 +136,9 @@ async function snapshotReply(
   // recovery from a backup, a different snapshot can have the same offset.
   const digest = snapshot.digest.slice(0, DIGEST_LETTERS);
   const etag = headers[ETAG] = `"${facts.incarnation}:s${at}.${digest}:${end}"`;
-  if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
-  const { length } = snapshot;
+  if (isCompressible(length)) varyBy(headers, "accept-encoding");
+  const unchanged = respondIfUnchanged(request, headers);
+  if (unchanged !== undefined) return unchanged;
   const range = request.method === "GET" ? rangeOf(request.headers, etag, length) : undefined;
   if (range === "not_satisfiable") {
     return respondError("range_not_satisfiable", {
@@ -134,14 +152,38 @@ async function snapshotReply(
   headers["content-length"] = String(to - from);
   if (range !== undefined) headers[CONTENT_RANGE] = `bytes ${from}-${to - 1}/${length}`;
   if (request.method === "HEAD") return respond(200, headers);
-  const body = await snapshotBytes(
-    context.outgoing,
-    (at, bytes) => context.snapshots.read(found, snapshot, at, bytes),
-    from,
-    to,
-  );
+  const read: FetchBytes = (at, bytes) => context.snapshots.read(found, snapshot, at, bytes);
+  const source = sourceOf(key, facts, snapshot, read);
+  // Ranges count unencoded bytes, also after a client has been told to start again.
+  if (acceptsGzip(request) && request.headers.get(RANGE) === null) {
+    const segments = await SnapshotSegments.begin(context, source);
+    if (segments instanceof SnapshotSegments) return respondSegments(context, headers, segments);
+    if (segments !== undefined) return segments;
+  }
+  const fetch = sharedFetch(context.replyCache, source);
+  const body = await snapshotBytes(context.outgoing, fetch, from, to);
   if ("unavailable" in body) return body;
   return respond(range === undefined ? 200 : 206, headers, body);
+}
+
+function respondSegments(
+  { outgoing }: SnapshotsContext,
+  headers: HeaderMap,
+  segments: SnapshotSegments,
+): Reply {
+  markGzip(headers);
+  delete headers["content-length"];
+  const { only } = segments;
+  if (only !== undefined && only.deflated.length <= REPLY_BYTES_MIN) {
+    segments.release();
+    return respond(200, headers, gzipOf([only]));
+  }
+  return respond(200, headers, segmentsBody(outgoing, segments));
+}
+
+function segmentsBody(outgoing: Outgoing, segments: SnapshotSegments): ReadableStream<Uint8Array> {
+  const next = async () => ({ segment: await segments.next(), isLast: segments.isDone });
+  return outgoing.stream(0, gzipPieces(next), undefined, { onEnd: () => segments.release() });
 }
 
 /** `DELETE …/snapshot/{offset}`: fails, because the current snapshot can't be deleted. */
@@ -245,33 +287,32 @@ export async function publishSnapshot(
   const { bodies, settings } = context;
   // Hash and check each block when it arrives. Doing it all at once would delay other requests.
   const hash = createHash("sha256");
-  const check = JSON_TYPES.test(mediaType(contentType)) ? new JsonCheck() : undefined;
-  const pieces: Uint8Array[] = [];
-  let length = 0;
+  const check = new SnapshotCheck(fields.contentType);
   const blocks = await readSnapshotBody(context, request, settings.snapshotBytesMax, (block) => {
-    // As in an append, a byte order mark is dropped, because many parsers reject it.
-    const piece = check && pieces.length === 0 ? block.subarray(markLength(block)) : block;
-    hash.update(piece);
-    check?.add(piece);
-    pieces.push(piece);
-    length += piece.length;
+    hash.update(check.add(block));
   });
   if ("status" in blocks) return blocks;
-  // An empty body has no pieces, and only trims the stream.
-  const [first] = pieces, fault = check?.end();
-  if (first !== undefined && fault !== undefined) {
-    const problem = invalidJson("snapshot", first, fault);
+  const { pieces, length } = check, problem = check.end();
+  if (problem !== undefined && !problem.isForJsonStream) {
     return respondError(problem.error, {}, problem);
   }
   const digest = hash.digest("base64");
   if (STATE_ERRORS.has(digest)) return respondSnapshotError("bad_request");
   return await bodies.budget.hold(length, async () => {
+    let incarnation = agreedIncarnation(
+      query.incarnation ?? fields.incarnation,
+      parseEventId(route.offset).incarnation,
+    );
+    if (problem !== undefined) {
+      const found = await context.snapshots.find(route.key, incarnation, false);
+      if (!("group" in found)) return respondFailure(found);
+      if (found.facts.json) return respondError(problem.error, {}, problem);
+      // A JSON stream may take this one's place meanwhile.
+      incarnation = found.facts.incarnation;
+    }
     const result = await context.snapshots.publish({
       key: route.key,
-      incarnation: agreedIncarnation(
-        query.incarnation ?? fields.incarnation,
-        parseEventId(route.offset).incarnation,
-      ),
+      incarnation,
       offset,
       contentType,
       pieces,

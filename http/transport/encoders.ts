@@ -5,6 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
+import process from "node:process";
 import type { Transform } from "node:stream";
 import { finished } from "node:stream/promises";
 import { setImmediate } from "node:timers/promises";
@@ -27,10 +28,11 @@ const STEP_BYTES = 512 * 1024;
 const BODIES_MAX = 2;
 
 /**
- * The gzip options. Like zstd, it uses level 1: on text from AI models, higher levels take longer
- * and save little.
+ * The level of gzip. Like that of zstd, it is low: on text from AI models, higher levels take longer
+ * and save little. On Deno, the output of level 1 is a third larger than on Node.
  */
-const GZIP = { level: constants.Z_BEST_SPEED };
+export const GZIP_LEVEL: number = "deno" in process.versions ? 2 : constants.Z_BEST_SPEED;
+const GZIP = { level: GZIP_LEVEL };
 
 function zstdFor(length: number) {
   return { pledgedSrcSize: length, params: { [constants.ZSTD_c_compressionLevel]: 1 } };

@@ -46,6 +46,8 @@ export interface HeldBytes {
 export interface Holding {
   /** Counts this many bytes from now on. Does nothing after `release()`. */
   set(bytes: number): void;
+  /** Like `set()`, for a buffer that counts only once if other responses have it, too. */
+  share(bytes: Uint8Array): void;
   release(): void;
 }
 
@@ -185,17 +187,23 @@ export class Outgoing {
 
   /** Begins to count the memory of one response, at 0 bytes. */
   holding(): Holding {
-    let counted = 0, isReleased = false;
+    let counted = 0, isReleased = false, unshare: (() => void) | undefined;
     const set = (bytes: number): void => {
       if (isReleased) return;
+      unshare?.();
+      unshare = undefined;
       this.bytes += bytes - counted;
       counted = bytes;
+    };
+    const share = (bytes: Uint8Array): void => {
+      set(0);
+      if (!isReleased) unshare = this.reserveShared(bytes);
     };
     const release = (): void => {
       set(0);
       isReleased = true;
     };
-    return { set, release };
+    return { set, share, release };
   }
 
   /** Counts `bytes` for a response that is being prepared, until the returned function is called. */

@@ -10,8 +10,6 @@ import {
   CACHE_CONTROL,
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
-  ETAG,
-  IF_NONE_MATCH,
   LOCATION,
   parseOffset,
   type Query,
@@ -21,7 +19,6 @@ import { type MaybePromise, TimeSlices } from "../../shard/mod.ts";
 import { isJson, positionAt } from "../../stream/mod.ts";
 import { CREATE, READ } from "../action.ts";
 import { missingPermission, missingWritePermission, respondForbidden } from "../auth/mod.ts";
-import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { findFold, type Found, namedState, stateHeaders, STORE_EVERY } from "../folds/folds.ts";
 import { offsetText } from "../offsets.ts";
@@ -31,6 +28,7 @@ import { create } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { read } from "../streams/read.ts";
 import { incarnationOf } from "../streams/read_request.ts";
+import { respondIfUnchanged } from "../transport/compress.ts";
 import { respondNamed } from "../transport/named_replies.ts";
 import type { YjsContext } from "./context.ts";
 
@@ -159,9 +157,10 @@ export function readDocument(
   const isFirst = from === "start" ? Promise.resolve(true) : isTrimmed(context, route.key, from);
   isFirst.then(async (isFirst) => {
     const found = isFirst ? await find(context, exchange, route, query, true) : undefined;
-    if (found === undefined) return read(context, exchange, route, query);
-    exchange.reply("status" in found ? found : respondState(context, exchange, found, true));
-  }).catch((reason) => exchange.fail(reason));
+    if (found === undefined) return void read(context, exchange, route, query);
+    // Waiting here would keep this reader's copy of the state in memory.
+    return "status" in found ? found : respondState(context, exchange, found, true);
+  }).then((reply) => reply && exchange.reply(reply)).catch((reason) => exchange.fail(reason));
 }
 
 async function isTrimmed({ streams }: YjsContext, key: string, from: number): Promise<boolean> {
@@ -204,18 +203,18 @@ async function readSnapshot(
 
 /** @param asUpdate whether to prefix the state with its length, like an appended update */
 function respondState(
-  { outgoing }: YjsContext,
+  context: YjsContext,
   { request }: Exchange,
   found: Found,
   asUpdate: boolean,
-): Reply {
+): MaybePromise<Reply> {
   const headers = stateHeaders(found);
-  if (matchesEtag(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
-    return respond(304, headers);
-  }
+  const unchanged = respondIfUnchanged(request, headers);
+  if (unchanged !== undefined) return unchanged;
   headers[CONTENT_TYPE] = found.facts.contentType;
   headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
-  return respondNamed(outgoing, headers, namedState(found), asUpdate ? lengthOf : undefined);
+  const state = namedState(found), prefix = asUpdate ? lengthOf(state.bytes) : undefined;
+  return respondNamed(context, request, headers, state, prefix);
 }
 
 /**
