@@ -20,9 +20,9 @@ const SNAPSHOT = "/docs/a/snapshot/2", BOOTSTRAP = "/docs/a/bootstrap";
 const hex = (length: number) => Buffer.from(randomBytes(length / 2).toString("hex"));
 
 /** A node with the stream `docs/a`, which has one message of two bytes. */
-async function given(type = JSON_TYPE) {
+async function given(type = JSON_TYPE, outgoingBytesMax = 256 * MIB) {
   const cold = coldSetupOf({ backend: { kind: "s3", bucket: "b", region: "r" } });
-  const settings = { snapshotBytesMax: 32 * MIB };
+  const settings = { snapshotBytesMax: 32 * MIB, outgoingBytesMax };
   const plane = await givenPlane(settings, { groupCount: 1, cold }, new GivenStore(true));
   const { clock, access } = plane, ask = access.ask.bind(access), counts = { fetches: 0 };
   access.ask = (group, question, fields) => {
@@ -75,6 +75,16 @@ Deno.test("readers of an unencoded snapshot share its pieces", async () => {
     assert.ok((await node.send("GET", path)).body.includes(state));
   }
   assert.equal(node.counts.fetches, 2);
+});
+
+Deno.test("unencoded pieces evict nothing from the cache", async () => {
+  await using node = await given(JSON_TYPE, 16 * MIB);
+  await node.publish(hex(8 * MIB));
+  await node.get(SNAPSHOT);
+  await node.send("GET", SNAPSHOT);
+  const { fetches } = node.counts;
+  assert.ok((await node.get(SNAPSHOT)).isGzip && node.context.replyCache.bytes <= 8 * MIB);
+  assert.equal(node.counts.fetches, fetches);
 });
 
 Deno.test("a compressed snapshot has a weak tag, and a range has unencoded bytes", async () => {

@@ -37,15 +37,20 @@ export function isWholePiece(source: SnapshotSource, at: number, length: number)
   return at % PIECE_BYTES === 0 && length === Math.min(PIECE_BYTES, source.length - at);
 }
 
-/** Fetches whole pieces once for all readers, if the cache has room for the snapshot. */
+/**
+ * Fetches whole pieces once for all readers. They are only cached in free room, so that they evict
+ * neither compressed ones, which cost far more, nor each other before anybody has used them again.
+ */
 export function sharedFetch(cache: ReplyCache, source: SnapshotSource): FetchBytes {
-  if (source.length >= cache.bytesMax) return source.fetch;
   return (at, length) => {
     if (!isWholePiece(source, at, length)) return source.fetch(at, length);
     return cache.get(
       `${source.name} ${at}`,
       () => source.fetch(at, length).then((got) => "unavailable" in got ? got : ownBytes(got)),
-      (got) => "unavailable" in got ? undefined : got.buffer.byteLength,
+      (got) =>
+        "unavailable" in got || !cache.hasRoomFor(got.buffer.byteLength)
+          ? undefined
+          : got.buffer.byteLength,
     );
   };
 }

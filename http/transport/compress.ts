@@ -63,7 +63,8 @@ export function markGzip(headers: HeaderMap): void {
 export function respondIfUnchanged(request: HttpRequest, headers: HeaderMap): Reply | undefined {
   const known = request.headers.get(IF_NONE_MATCH), etag = headers[ETAG] ?? "";
   if (!matchesEtag(known, etag)) return undefined;
-  if (known?.includes(`W/${etag}`)) weaken(headers);
+  const mayBeWeak = headers["vary"]?.includes("accept-encoding");
+  if (mayBeWeak && known?.includes(`W/${etag}`)) weaken(headers);
   return respond(304, headers);
 }
 

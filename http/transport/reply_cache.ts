@@ -18,7 +18,7 @@ interface Entry {
  * never served to a new reader, and expires because nobody uses it.
  */
 export class ReplyCache {
-  readonly bytesMax: number;
+  readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #entries: LruCache<Entry>;
   readonly #underWay = new Map<string, Promise<unknown>>();
@@ -29,7 +29,7 @@ export class ReplyCache {
   #isClosed = false;
 
   constructor(clock: Clock, bytesMax: number) {
-    this.bytesMax = bytesMax;
+    this.#bytesMax = bytesMax;
     this.#clock = clock;
     this.#entries = new LruCache(bytesMax);
   }
@@ -37,6 +37,11 @@ export class ReplyCache {
   /** The memory that the entries take. */
   get bytes(): number {
     return this.#entries.size;
+  }
+
+  /** Whether a value of this size fits without evicting another. */
+  hasRoomFor(bytes: number): boolean {
+    return this.bytes + ENTRY_BYTES + bytes <= this.#bytesMax;
   }
 
   /** Whether the value with this name is cached or being made. */
@@ -47,7 +52,7 @@ export class ReplyCache {
   /**
    * Returns the value with this name. Concurrent callers share one call of `make`.
    *
-   * @param bytesOf returns a value's memory, or undefined for a failure, which isn't cached
+   * @param bytesOf returns a value's memory, or undefined if it must not be cached
    */
   get<T>(
     name: string,
@@ -75,7 +80,7 @@ export class ReplyCache {
   }
 
   #keep(name: string, value: unknown, bytes: number): void {
-    if (bytes > this.bytesMax || this.#isClosed) return;
+    if (bytes > this.#bytesMax || this.#isClosed) return;
     this.#entries.set(name, { value, bytes, period: this.#period }, bytes);
     this.#usedBytes += bytes;
     this.#timer ??= this.#clock.setTimer(CACHE_PERIOD_MS, () => this.#expire());

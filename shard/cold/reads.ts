@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import {
   COLD_READ_BYTES_MAX,
   COLD_READ_TIMEOUT_MS,
@@ -208,7 +209,7 @@ export class ColdReads {
       withRepair(this.#repair, object, async () => {
         const pinned = pinnedRange(group.state.cold, name, offset, length);
         if (pinned !== undefined) return pinned;
-        const bytes = new Uint8Array(length);
+        const bytes = toBeFilled(length);
         await this.#fill(object, offset, bytes, { signal, until: offset + 2 * length });
         return bytes;
       }, signal);
@@ -223,7 +224,7 @@ export class ColdReads {
     length: number,
   ): Promise<Uint8Array | Unavailable> {
     return this.runLimited(length, undefined, async (signal) => {
-      const bytes = new Uint8Array(length);
+      const bytes = toBeFilled(length);
       await this.fill(group, name, offset, bytes, { signal, until: offset + 2 * length });
       return bytes;
     });
@@ -465,6 +466,11 @@ export class ColdReads {
     const detail = `no response within ${timeoutMs} ms`;
     return new ColdError("unavailable", this.#tier.store.name, undefined, detail);
   }
+}
+
+/** Allocates memory without zeroing it. A fill overwrites all of it, or throws. */
+function toBeFilled(length: number): Uint8Array {
+  return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
 }
 
 function isSmall(bytes: number): boolean {

@@ -238,10 +238,12 @@ file.test(
     assertStatus(await publish(api, path, 5, "fold"), 204);
     await api.append(path, TEXT, "!");
     store.fail("put", "unavailable", 100);
-    assertError(await publish(api, path, 6, "fold!"), "cold_unavailable");
+    // A smaller one would go through the log.
+    const large = "x".repeat(MIB + 1);
+    assertError(await publish(api, path, 6, large), "cold_unavailable");
     store.recover();
     assert.equal((await api.get(`${snapshotsOf(path)}/5`)).text, "fold");
-    assertStatus(await publish(api, path, 6, "fold!"), 204);
+    assertStatus(await publish(api, path, 6, large), 204);
   },
 );
 
