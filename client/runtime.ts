@@ -275,8 +275,11 @@ export async function readResponse(response: Response): Promise<Uint8Array<Array
  * Whether a body is shorter than announced. On Android, even its stream ends without an error if
  * the connection breaks before the first read.
  */
-export function isCutOff({ headers }: Response, length: number): boolean {
-  if (!isApp() || headers.has("content-encoding")) return false;
+export function isCutOff(
+  { headers }: { readonly headers: { get(name: string): string | null | undefined } },
+  length: number,
+): boolean {
+  if (!isApp() || headers.get("content-encoding")) return false;
   return length < Number(headers.get("content-length"));
 }
 

@@ -73,6 +73,11 @@ export class StreamCursor {
     this.#since = options.since;
   }
 
+  /** Returns a second cursor in the same incarnation. */
+  at(offset: string): StreamCursor {
+    return new StreamCursor(this.#session, this.#path, { offset, incarnation: this.incarnation });
+  }
+
   /** Sends any read for this incarnation, without moving the cursor. */
   get<T>(path: string, request: ServerRequest, parse: Parse<T>): Promise<T> {
     // As a parameter, because a header would need a preflight for each request to another origin.
