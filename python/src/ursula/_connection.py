@@ -17,6 +17,7 @@ import httpx
 from ._author import Author, TokenRecord, in_write
 from ._collector import Collector
 from ._content import to_header, to_text
+from ._download import Download
 from ._errors import UnreachableError, UrsulaError, unwrap_token_error
 from ._http import NetworkError, Request, Response
 from ._multi_write import ITEM_HEADER
@@ -113,6 +114,7 @@ class Connection:
         is_urgent: bool = False,
         author: Author | None = None,
         keeps_token_error: bool = False,
+        download: Download | None = None,
     ) -> Response:
         """Sends a request until there is a definite response, so repeating it must do no harm.
 
@@ -126,6 +128,7 @@ class Connection:
             author: Who it writes for. A read that is part of a write needs one to wait for a token.
             keeps_token_error: Whether the caller calls `unwrap_token_error()`, once it knows the
                 outcome of the whole write.
+            download: Keeps the part of a snapshot that has arrived, for the next attempt.
         """
         awaits_token = callable(self.token) and (retry_for == math.inf or in_worker.get())
         tokens = TokenCalls(self.token or "")
@@ -170,6 +173,8 @@ class Connection:
                     response = await self._collectors.get().send(
                         request, own, is_of_writer=is_of_writer, is_urgent=is_urgent
                     )
+                elif download:
+                    response = await download.send(self._transports.get(), request)
                 else:
                     response = await self._transports.get().send(request)
             except NetworkError as cause:
@@ -225,6 +230,8 @@ class Connection:
                 self._current = (node + 1) % len(self._urls)
             if count < len(self._urls) and error.status != 429:
                 continue
+            if download:
+                started = max(started, download.advanced_at)
             # The requests and writes of an author don't take turns at waiting for a token.
             since = min(started, author.since) if author and author.since else started
             if time.monotonic() + pause > since + retry_for:

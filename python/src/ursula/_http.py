@@ -45,6 +45,8 @@ class Request:
     """After this many seconds without a byte, the node or the connection counts as dead."""
     wait: float = 0
     """How many seconds the server may also wait for new messages."""
+    received: Callable[[], Response] | None = None
+    """Set once the response has begun. Returns what has arrived, even if the rest never does."""
 
     @property
     def url(self) -> str:

@@ -9,6 +9,7 @@ from typing import Any
 
 from ._connection import Connection, Fields
 from ._content import from_bytes, is_json
+from ._download import Download
 from ._errors import UrsulaError, altered, ignoring, malformed, replaced, truncated
 from ._http import Response
 from ._paths import Paths
@@ -195,9 +196,11 @@ class Reader[T]:
                 raise altered()
             # A newer one can replace it meanwhile.
             with ignoring("snapshot_not_found"):
-                path = self._paths.below("snapshot", offset)
-                return self._snapshot_in(await self._get(path))
+                return await self._download(self._paths.below("snapshot", offset))
             missing = offset
+
+    async def _download(self, path: str) -> Snapshot:
+        return self._snapshot_in(await self._get(path, download=Download()))
 
     async def _read(self, offset: str, *, skipped: bool) -> Batch[T]:
         query: Fields = {"offset": offset, "since": self._since, "max_bytes": self._max_bytes}
@@ -236,6 +239,7 @@ class Reader[T]:
         *,
         method: str = "GET",
         wait: float = 0,
+        download: Download | None = None,
     ) -> Response:
         response = await self._connection.send(
             method,
@@ -245,6 +249,7 @@ class Reader[T]:
             wait=wait,
             retry_for=math.inf if self._is_connected else None,
             on_wait=self._waits.report,
+            download=download,
         )
         await self._waits.report(None)
         incarnation = response.headers.get("stream-incarnation", self._incarnation)

@@ -32,7 +32,7 @@ class AsyncChannel:
             sent.extensions["trace"] = self._trace
         with async_exchange():
             head = await self._pool.handle_async_request(sent)
-            response = Arriving(head, on_data)
+            response = Arriving(request, head, on_data)
             async for part in head.aiter_stream():
                 response.add(part)
             await head.aclose()

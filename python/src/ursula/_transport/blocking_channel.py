@@ -53,7 +53,7 @@ class BlockingChannel:
             sock.settimeout(request.timeouts["read"])
             parser = h11.Connection(h11.CLIENT, PART_BYTES)
             _send(sock, parser, request)
-            response = _receive(sock, parser, on_data)
+            response = _receive(sock, parser, request, on_data)
             is_clean = parser.their_state is h11.DONE and not parser.trailing_data[0]
             self._reusable_until = time.monotonic() + KEEP_ALIVE if is_clean else 0
             return response
@@ -116,7 +116,9 @@ def _send(sock: socket.socket, parser: h11.Connection, request: Request) -> None
         sock.sendall(b"".join(parser.send(event) or b"" for event in events))
 
 
-def _receive(sock: socket.socket, parser: h11.Connection, on_data: OnData | None) -> Response:
+def _receive(
+    sock: socket.socket, parser: h11.Connection, request: Request, on_data: OnData | None
+) -> Response:
     response = None
     while True:
         event = parser.next_event()
@@ -126,7 +128,7 @@ def _receive(sock: socket.socket, parser: h11.Connection, on_data: OnData | None
             parser.receive_data(data)
         elif isinstance(event, h11.Response):
             head = httpcore.Response(event.status_code, headers=list(event.headers))
-            response = Arriving(head, on_data)
+            response = Arriving(request, head, on_data)
         elif response and isinstance(event, h11.Data):
             response.add(event.data)
         elif response:

@@ -66,7 +66,9 @@ def core_request(request: Request) -> httpcore.Request:
 class Arriving:
     """A response whose body is still being read."""
 
-    def __init__(self, head: httpcore.Response | httpx.Response, on_data: OnData | None) -> None:
+    def __init__(
+        self, request: Request, head: httpcore.Response | httpx.Response, on_data: OnData | None
+    ) -> None:
         # A transport of the program may have read and decoded the body already.
         is_raw = isinstance(head, httpcore.Response) or not head.is_stream_consumed
         status = head.status if isinstance(head, httpcore.Response) else head.status_code
@@ -74,6 +76,7 @@ class Arriving:
         self._encoding = is_raw and self._response.headers.get("content-encoding")
         self._on_data = on_data
         self._parts: list[bytes] = []
+        request.received = self._so_far
 
     def add(self, part: bytes) -> None:
         self._parts.append(part)
@@ -88,7 +91,22 @@ class Arriving:
             if self._on_data:
                 self._on_data(self._response, content)
         self._response.content = content
+        self._parts.clear()
         return self._response
+
+    def _so_far(self) -> Response:
+        content = b"".join(self._parts)
+        if self._encoding:
+            content = _decode_start(self._encoding, content)
+        return Response(self._response.status_code, self._response.headers, content)
+
+
+def _decode_start(encoding: str, content: bytes) -> bytes:
+    """Decodes as much of a cut body as possible. The server sends snapshots only as gzip."""
+    if encoding.lower() == "gzip":
+        with suppress(zlib.error):
+            return zlib.decompressobj(16 + zlib.MAX_WBITS).decompress(content)
+    return b""
 
 
 def _decode(encoding: str, content: bytes) -> bytes:

@@ -21,7 +21,7 @@ class AsyncCustom:
         with async_exchange():
             head = await self._transport.handle_async_request(_httpx_request(request))
             async with aclosing(head):
-                response = Arriving(head, on_data)
+                response = Arriving(request, head, on_data)
                 async for part in (
                     head.aiter_bytes() if head.is_stream_consumed else head.aiter_raw()
                 ):
@@ -44,7 +44,7 @@ class BlockingCustom:
 
     def _exchange(self, request: Request, on_data: OnData | None) -> Response:
         with closing(self._transport.handle_request(_httpx_request(request))) as head:
-            response = Arriving(head, on_data)
+            response = Arriving(request, head, on_data)
             for part in head.iter_bytes() if head.is_stream_consumed else head.iter_raw():
                 response.add(part)
         return response.finish()
