@@ -4,6 +4,7 @@
 // No response may cause a panic.
 #![warn(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing, clippy::panic)]
 
+mod bootstrap;
 mod bucket;
 mod client;
 mod create;
@@ -22,6 +23,7 @@ mod token_cache;
 mod transport;
 mod write;
 
+pub use bootstrap::Bootstrap;
 pub use bucket::{Bucket, BucketInfo};
 pub use bytes::Bytes;
 pub use client::{Client, ClientBuilder};
@@ -35,7 +37,7 @@ pub use position::Position;
 pub use read::{Event, Events, Read, Reader};
 /// The version of `reqwest` that [`ClientBuilder::http_client`] takes.
 pub use reqwest;
-pub use snapshot::{Bootstrap, Page, Snapshot};
+pub use snapshot::{Page, Snapshot};
 pub use stream::{ByteStream, DurableStream, JsonStream, StreamInfo};
 pub use token_cache::CachedToken;
 pub use write::Condition;

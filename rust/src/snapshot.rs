@@ -1,4 +1,4 @@
-//! Catches up without reading all history: snapshots, bootstraps and the newest messages.
+//! Catches up without reading all history: snapshots and the newest messages.
 
 use bytes::Bytes;
 use reqwest::Method;
@@ -49,18 +49,6 @@ impl Snapshot {
     }
 }
 
-/// The result of [`DurableStream::bootstrap`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Bootstrap<T> {
-    /// The stream's snapshot, if it has one.
-    pub snapshot: Option<Snapshot>,
-    /// The messages after the snapshot.
-    pub messages: Vec<T>,
-    /// The position from which to resume reading.
-    pub position: Position,
-}
-
 /// The result of [`DurableStream::last`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -107,25 +95,6 @@ impl<F: Format> DurableStream<F> {
 }
 
 impl<F: Decode> DurableStream<F> {
-    /// Loads the snapshot and all later messages into memory, with one request. For a long stream,
-    /// [`Reader::events`](crate::Reader::events) yields the same piece by piece.
-    pub async fn bootstrap(&self) -> Result<Bootstrap<F::Message>> {
-        let request = self.remote.request_for(Method::GET, Resource::Bootstrap)?;
-        let response = self.remote.send(&request).await?;
-        let mut parts = response.parts().await?.into_iter();
-        let first = parts.next().ok_or_else(|| Error::unexpected("has no parts"))?;
-        let snapshot = match response.header("stream-snapshot-offset") {
-            Some("-1") => None,
-            _ => Some(Snapshot {
-                data: first.body,
-                position: response.position("stream-snapshot-offset")?,
-                fold_error: None,
-            }),
-        };
-        let messages = parts.map(decode::<F>).collect::<Result<_>>()?;
-        Ok(Bootstrap { snapshot, messages, position: response.end()? })
-    }
-
     /// Returns the newest `count` messages, or fewer if they exceed 4 MiB.
     pub async fn last(&self, count: usize) -> Result<Page<F::Message>> {
         let request = self.remote.request(Method::GET).query("last", Some(count));
@@ -139,7 +108,7 @@ impl<F: Decode> DurableStream<F> {
     }
 }
 
-fn decode<F: Decode>(part: Response) -> Result<F::Message> {
+pub(crate) fn decode<F: Decode>(part: Response) -> Result<F::Message> {
     check_format(&part.required::<String>("content-type")?, F::IS_JSON)?;
     F::decode(part.body)
 }

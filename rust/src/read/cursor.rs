@@ -156,7 +156,7 @@ impl Cursor {
 
     async fn load_snapshot(&mut self, call: &mut Call<'_>, offset: u64) -> Result<()> {
         let request = self.settings.remote.request_for(Method::GET, Resource::Snapshot(offset))?;
-        let snapshot = Snapshot::parse(self.send(call, request).await?)?;
+        let snapshot = self.download(call, request).await?;
         if snapshot.position.offset <= self.position.offset {
             return Err(Error::unexpected("has an outdated snapshot"));
         }
@@ -240,10 +240,19 @@ impl Cursor {
         self.settings.remote.request(method).query("offset", Some(offset))
     }
 
-    /// Sends a request once. The first response pins the incarnation.
+    /// Sends a request once.
     async fn send(&mut self, call: &mut Call<'_>, request: Request) -> Result<Response> {
         let request = request.query("incarnation", self.position.incarnation());
-        let response = call.attempt(&request).await?;
+        self.pin(call.attempt(&request).await?)
+    }
+
+    async fn download(&mut self, call: &mut Call<'_>, request: Request) -> Result<Snapshot> {
+        let request = request.query("incarnation", self.position.incarnation());
+        Snapshot::parse(self.pin(call.download(&request).await?)?)
+    }
+
+    /// The first response pins the incarnation.
+    fn pin(&mut self, response: Response) -> Result<Response> {
         if let Some(found) = response.header("stream-incarnation")
             && **self.position.incarnation.get_or_insert_with(|| found.into()) != *found
         {

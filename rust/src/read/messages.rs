@@ -11,7 +11,7 @@ use crate::{
 
 /// Yields each message of a response with the position after it.
 #[derive(Default)]
-pub(super) struct Messages {
+pub(crate) struct Messages {
     body: Bytes,
     ranges: vec::IntoIter<Range<usize>>,
     /// The position before the next message.

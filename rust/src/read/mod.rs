@@ -8,6 +8,7 @@ use std::{fmt, marker::PhantomData, sync::Arc, time::Duration};
 
 use cursor::Cursor;
 use futures::future::BoxFuture;
+pub(crate) use messages::Messages;
 pub use reader::{Event, Events, Reader};
 
 use crate::{Decode, DurableStream, Position, Result, stream::Remote};

@@ -5,12 +5,15 @@ use std::{
     time::Duration,
 };
 
-use reqwest::header::{AUTHORIZATION, CACHE_CONTROL, HeaderMap, HeaderValue};
+use reqwest::{
+    Method,
+    header::{AUTHORIZATION, CACHE_CONTROL, HeaderMap, HeaderValue},
+};
 use tokio::time::{Instant, error::Elapsed, timeout};
 
 use super::{
-    Author, Request, Response, Token, Transport, background::with_background, is_other_user,
-    token::header_of,
+    Author, Request, Response, Token, Transport, background::with_background, download::Download,
+    is_other_user, token::header_of,
 };
 use crate::{Error, Result, error::BoxError};
 
@@ -37,6 +40,9 @@ pub(crate) struct Call<'a> {
     was_unauthorized: bool,
     /// Set if it writes, or is part of a write, with tokens from a provider.
     author: Option<Arc<Author>>,
+    /// What has arrived of the last response, if it broke off.
+    broken: Option<Response>,
+    download: Download,
 }
 
 impl<'a> Call<'a> {
@@ -51,6 +57,8 @@ impl<'a> Call<'a> {
             maybe_applied: false,
             was_unauthorized: false,
             author: None,
+            broken: None,
+            download: Download::default(),
         }
     }
 
@@ -68,14 +76,50 @@ impl<'a> Call<'a> {
         with_background(self.send_once(request)).await
     }
 
+    /// Like [`attempt`](Self::attempt), for a snapshot. It goes on after each break that follows some
+    /// progress, and a later attempt of this call continues where it has stopped.
+    pub async fn download(&mut self, request: &Request) -> Result<Response> {
+        loop {
+            let rest = self.download.resume(request);
+            let (response, failure) = match self.attempt(&rest).await {
+                Ok(response) => (response, None),
+                Err(error) if error.status() == Some(416) && self.download.restart() => continue,
+                Err(error) => match self.take_broken() {
+                    Some(response) => (response, Some(error)),
+                    None => return Err(error),
+                },
+            };
+            if let Some(whole) = self.download.add(response, failure.is_none()) {
+                return Ok(whole);
+            }
+            if !self.download.advance() {
+                let problem = "the snapshot doesn't have its announced length";
+                return Err(failure.unwrap_or_else(|| Error::unreachable(problem)));
+            }
+            self.note_progress();
+        }
+    }
+
+    /// Returns what has arrived of the last response, if it was a success whose body broke off.
+    pub fn take_broken(&mut self) -> Option<Response> {
+        self.broken.take().filter(Response::is_success)
+    }
+
+    /// Tells the call that it has made progress, so that the time for retries starts again.
+    pub fn note_progress(&mut self) {
+        self.started = Instant::now();
+    }
+
     async fn send_once(&mut self, request: &Request) -> Result<Response> {
         let Transport { has_responded, current, .. } = self.transport;
         self.node = current.load(Relaxed);
+        self.broken = None;
         if self.author.is_none() && self.transport.has_provider() {
             self.author = request.author.clone().or_else(|| request.is_write().then(Arc::default));
         }
         let token = self.token().await?;
-        let response = match self.exchange(self.build(request, &token)?, request).await {
+        let built = self.build(request, &token)?;
+        let response = match self.exchange(built, request).await {
             Ok(response) => response,
             Err(cause) => return Err(self.network_error(request, cause)),
         };
@@ -206,7 +250,7 @@ impl<'a> Call<'a> {
     }
 
     async fn exchange(
-        &self,
+        &mut self,
         built: reqwest::Request,
         request: &Request,
     ) -> Result<Response, BoxError> {
@@ -219,14 +263,18 @@ impl<'a> Call<'a> {
             return Err("the write was redirected: use the final URL of the server".into());
         }
         let mut body = Vec::new();
-        while let Some(chunk) = timeout(self.timeout, response.chunk()).await?? {
-            if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
-                return Err("the response is larger than 1 GiB".into());
-            }
-            body.extend_from_slice(&chunk);
-        }
+        // The response to a HEAD can name an encoding, but has nothing to decode.
+        let ending = match request.method {
+            Method::HEAD => Ok(()),
+            _ => read_body(&mut response, &mut body, self.timeout).await,
+        };
         let headers = std::mem::take(response.headers_mut());
-        Ok(Response { status: response.status().as_u16(), headers, body: body.into() })
+        let response = Response { status: response.status().as_u16(), headers, body: body.into() };
+        if let Err(cause) = ending {
+            self.broken = Some(response);
+            return Err(cause);
+        }
+        Ok(response)
     }
 
     fn network_error(&mut self, request: &Request, cause: BoxError) -> Error {
@@ -238,4 +286,20 @@ impl<'a> Call<'a> {
             .maybe_applied_if(was_sent && request.is_write())
             .caused_by(cause)
     }
+}
+
+/// Adds the decoded bytes to `body` as they arrive.
+async fn read_body(
+    response: &mut reqwest::Response,
+    body: &mut Vec<u8>,
+    silence: Duration,
+) -> Result<(), BoxError> {
+    while let Some(chunk) = timeout(silence, response.chunk()).await?? {
+        if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
+            body.clear();
+            return Err("the response is larger than 1 GiB".into());
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(())
 }

@@ -3,6 +3,7 @@
 mod author;
 mod background;
 mod call;
+mod download;
 mod jwt;
 mod paths;
 mod request;

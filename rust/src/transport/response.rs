@@ -64,6 +64,11 @@ impl Response {
         self.has(name).then(|| self.position(name)).transpose()
     }
 
+    /// The decoded length of the snapshot. Servers up to 0.12.0 don't send it.
+    pub fn snapshot_length(&self) -> Option<usize> {
+        self.required("stream-snapshot-length").ok()
+    }
+
     pub fn json<'a, T: Deserialize<'a>>(&'a self) -> Result<T> {
         serde_json::from_slice(&self.body).map_err(Error::malformed)
     }

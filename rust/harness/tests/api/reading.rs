@@ -54,6 +54,32 @@ async fn a_bootstrap_has_the_snapshot_and_later_messages() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_large_bootstrap_has_all_messages() -> Result<()> {
+    let texts = created::<String>().await;
+    let all: Vec<_> = (0..100).map(|n| format!("{n:01000}")).collect();
+    let first = texts.append(String::new()).await?;
+    let end = texts.append_all(stream::iter(all.clone())).await?;
+    assert_eq!(texts.bootstrap().await?.messages[1..], all);
+    assert!(texts.publish_snapshot(&all, &first).await?);
+    let found = texts.bootstrap().await?;
+    assert_eq!(found.snapshot.unwrap().json::<Vec<String>>()?, all);
+    assert_eq!((found.messages, found.position), (all, end));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_large_bootstrap_keeps_messages_of_bytes_apart() -> Result<()> {
+    let chunks = client().bytes(format!("{}/a", unique()))?;
+    chunks.create().await?;
+    let all = [1, 2, 3].map(|byte| vec![byte; 1_500_000]);
+    for chunk in all.clone() {
+        chunks.append(chunk).await?;
+    }
+    assert!(chunks.bootstrap().await?.messages == all);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_fold_has_the_state_at_the_end() -> Result<()> {
     let stream = created::<Value>().await;
     stream.set_fold("json-merge-patch").await?;
