@@ -34,6 +34,8 @@ export class Injection {
   readonly fault: Handler;
   /** Whether a correct client may never run into the fault. */
   isOptional = false;
+  /** Whether the server may compress its response. Most faults edit bodies as text. */
+  keepsEncoding = false;
   readonly #match: Match;
   #times: number;
 
@@ -79,7 +81,7 @@ export class Network implements AsyncDisposable {
       const injection = injections.find((one) => one.appliesTo(request));
       if (!injection) return forward(request);
       injection.requests.push(request);
-      // Faults edit bodies as text.
+      if (injection.keepsEncoding) return injection.fault(request, forward);
       const headers = { ...request.headers, "accept-encoding": "identity" };
       return injection.fault({ ...request, headers }, forward);
     });

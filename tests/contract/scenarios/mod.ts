@@ -26,6 +26,7 @@ import { OUTPUTS } from "./outputs.ts";
 import { READS } from "./reads.ts";
 import { RECREATED } from "./recreated.ts";
 import { SIDE_EFFECTS } from "./side_effects.ts";
+import { SNAPSHOTS } from "./snapshots.ts";
 import { SUSPECT_TURNS } from "./suspects.ts";
 import { TOKEN_TROUBLE } from "./tokens.ts";
 import { WEBHOOKS } from "./webhooks.ts";
@@ -49,6 +50,7 @@ const GROUPS = {
   "dead letters": DEAD_LETTERS,
   lineage: LINEAGE,
   gaps: GAPS,
+  snapshots: SNAPSHOTS,
   reads: READS,
   callers: CALLERS,
   caches: CACHES,

@@ -1,0 +1,188 @@
+/** A first load transfers little, and a snapshot arrives whole, however its download breaks. */
+
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { gzipSync } from "node:zlib";
+import { offset } from "../../http/client.ts";
+import { bodyOf, type Handler, withBody } from "../../proxy.ts";
+import { editBody, pass } from "../faults.ts";
+import { type Injection, type Match, reads } from "../network.ts";
+import { type Context, forEach, type Scenario } from "../scenario.ts";
+
+const downloads: Match = ({ method, path }) => method === "GET" && path.includes("/snapshot/");
+
+/** Returns records of about 100 bytes, which compress to a third. */
+function records(count: number, seed = ""): object[] {
+  return Array.from({ length: count }, (_, id) => {
+    const key = createHash("sha256").update(seed + id).digest("hex").slice(0, 32);
+    return { id, key, column: "doing", labels: ["finance"], archived: false };
+  });
+}
+
+/** Breaks the connection after this many bytes of a longer body. */
+function breakAfter(bytes: number, fault = pass): Handler {
+  return async (request, forward) => {
+    const response = await fault(request, forward), body = await bodyOf(response);
+    async function* start() {
+      yield body.subarray(0, bytes);
+      if (body.length <= bytes) return;
+      // A runtime drops what its program hasn't read when the connection breaks.
+      await new Promise((resolve) => setTimeout(resolve, 50));
+      throw new Error("cut");
+    }
+    return { ...response, body: start() };
+  };
+}
+
+/** Ends a longer body after this many bytes, and frames it correctly. */
+function endAfter(bytes: number): Handler {
+  return async (request, forward) => {
+    const response = await forward(request);
+    return withBody(response, [(await bodyOf(response)).subarray(0, bytes)]);
+  };
+}
+
+/** Answers as a server of 0.12.0 does. */
+const oldServer: Handler = async (request, forward) => {
+  const query = request.query.replace(/limit=\d+/, "");
+  const headers = { ...request.headers, "accept-encoding": "identity" };
+  const response = await forward({ ...request, query, headers });
+  const { "stream-snapshot-length": _, ...others } = response.headers;
+  return { ...response, headers: others };
+};
+
+function injectEncoded({ network }: Context, match: Match, fault: Handler): Injection {
+  return Object.assign(network.inject(match, fault), { keepsEncoding: true });
+}
+
+/** Creates a stream with a snapshot, and then the message `b`. Returns the offset after that. */
+async function publish({ server, stream }: Context, state: unknown): Promise<string> {
+  const [first, second = ""] = await server.create(stream, ["a", "b"]);
+  await server.put(`${stream}/snapshot/${first}`, state);
+  return second;
+}
+
+async function assertLoads({ client, stream }: Context, expected: unknown[]): Promise<void> {
+  const call = client.start({ op: "read", stream, snapshots: true, live: false });
+  await call.succeeds();
+  const loaded = call.batches.flatMap(({ snapshot, messages }) =>
+    snapshot ? [snapshot, ...messages] : messages
+  );
+  // The difference of two large values would take minutes to print.
+  assert.ok(isDeepStrictEqual(loaded, expected), "the reader has other data");
+}
+
+const LINKS = {
+  "breaks": breakAfter(300_000),
+  "ends a body": endAfter(300_000),
+  "leads to 0.12.0, and breaks": breakAfter(300_000, oldServer),
+};
+
+/** The records in the snapshot, and after it. */
+const SIZES = {
+  "a large snapshot": [8_000, 100],
+  "a small snapshot and many messages": [100, 8_000],
+  "no snapshot": [0, 8_000],
+  "a small document": [100, 300],
+} as const;
+
+export const SNAPSHOTS: Scenario[] = [
+  ...forEach(SIZES, (what, [inSnapshot, after]) => ({
+    name: `a first load with ${what} is no larger than its compressed data`,
+    async run(context) {
+      const { server, stream } = context;
+      const state = records(inSnapshot), messages = records(after, "later");
+      await server.put(stream, inSnapshot ? ["a", ...messages] : messages);
+      if (inSnapshot) await server.put(`${stream}/snapshot/${offset('"a",'.length)}`, state);
+      let bytes = 0;
+      injectEncoded(context, reads, async (request, forward) => {
+        const response = await forward(request), body = await bodyOf(response);
+        bytes += body.length;
+        return { ...response, body: [body] };
+      });
+      await assertLoads(context, inSnapshot ? [state, ...messages] : messages);
+      const least = gzipSync(JSON.stringify([state, messages]), { level: 1 }).length;
+      assert.ok(bytes <= 1.2 * least + 2_000, `${bytes} bytes instead of ${least}`);
+    },
+  })),
+  ...forEach(LINKS, (what, fault) => ({
+    name: `3 MB arrive on a link that ${what} after every 300 kB`,
+    everyRuntime: what === "breaks",
+    async run(context) {
+      const state = records(30_000);
+      await publish(context, state);
+      const link = injectEncoded(context, reads, fault);
+      await assertLoads(context, [state, "b"]);
+      const resumed = link.requests.filter(({ headers }) => headers.range);
+      for (const { headers } of resumed) assert.match(`${headers["if-range"]}`, /^"/);
+      assert.ok(resumed.length <= 15, `${resumed.length} requests`);
+    },
+  })),
+  {
+    name: "a 200 restarts a download",
+    async run(context) {
+      const state = records(3_000);
+      await publish(context, state);
+      // As if the first response were of another snapshot at the same offset.
+      const other: Handler = async (request, forward) => {
+        const response = await editBody((text) => text.replaceAll("doing", "other"))(
+          request,
+          forward,
+        );
+        return { ...response, headers: { ...response.headers, etag: '"other"' } };
+      };
+      context.network.inject(downloads, breakAfter(100_000, other), 1);
+      await assertLoads(context, [state, "b"]);
+    },
+  },
+  {
+    name: "another range than the requested one isn't joined",
+    async run(context) {
+      const state = records(3_000);
+      await publish(context, state);
+      context.network.inject(downloads, breakAfter(100_000), 1);
+      context.network.inject(downloads, (request, forward) => {
+        return forward({ ...request, headers: { ...request.headers, range: "bytes=5-" } });
+      }, 1);
+      await assertLoads(context, [state, "b"]);
+    },
+  },
+  ...forEach({ "before its download": 0, "during its download": 1 }, (when, breaks) => ({
+    name: `a reader starts again if the snapshot is superseded ${when}`,
+    async run(context) {
+      const { network, server, stream } = context;
+      const end = await publish(context, records(3_000)), newer = records(3_000, "newer");
+      if (breaks) network.inject(downloads, breakAfter(100_000), breaks);
+      network.inject(downloads, async (request, forward) => {
+        await server.put(`${stream}/snapshot/${end}`, newer);
+        return forward(request);
+      }, 1);
+      await assertLoads(context, [newer]);
+    },
+  })),
+  {
+    name: "a cut that leaves valid JSON is noticed",
+    async run(context) {
+      await publish(context, 12345);
+      const cut: Handler = async (request, forward) => {
+        const response = await forward(request);
+        const text = (await bodyOf(response)).toString();
+        return withBody(response, [Buffer.from(text.replace(/(^|\n)12345/, "$1123"))]);
+      };
+      context.network.inject(reads, cut);
+      await assertLoads(context, [12345, "b"]);
+    },
+  },
+  {
+    name: "an app's proxy may parse a snapshot and write it again",
+    async run(context) {
+      const state = records(3_000);
+      await publish(context, state);
+      const rewrite = (text: string) => JSON.stringify(JSON.parse(text), ["id"]);
+      context.network.inject(downloads, editBody(rewrite));
+      await assertLoads(context, [JSON.parse(rewrite(JSON.stringify(state))), "b"]);
+    },
+  },
+];
