@@ -13,6 +13,7 @@ import { readResults, ROUNDS_MIN, saveResult } from "./results.ts";
 import { background } from "./scenarios/background.ts";
 import { failover } from "./scenarios/failover.ts";
 import { longPollFanOut, reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
+import { firstLoad } from "./scenarios/first_load.ts";
 import { latency } from "./scenarios/latency.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
 import { garbageCollection } from "./scenarios/garbage_collection.ts";
@@ -56,6 +57,7 @@ const SCENARIOS: Scenario[] = [
   threeNodes,
   latency,
   snapshots,
+  firstLoad,
   failover,
   idleTraffic,
   overload,
