@@ -5,6 +5,7 @@ import { Buffer } from "node:buffer";
 import { SystemClock } from "../../io/clock.ts";
 import { systemRandom } from "../../io/random.ts";
 import { type ColdStore, objectKey } from "../../storage/cold/mod.ts";
+import { SMALL_OBJECT_BYTES_MAX } from "../../stream/mod.ts";
 import { openS3ColdStore } from "../../storage/cold/s3.ts";
 import { patterned } from "../cold/expectations.ts";
 import { hasRealS3, realS3, startS3 } from "../cold/s3_servers.ts";
@@ -95,7 +96,8 @@ class Life {
     const { path, content, snapshot } = stream;
     if (content.length <= (snapshot?.at ?? 0)) return;
     const at = content.length;
-    const bytes = this.#bytes(SNAPSHOT_BYTES_MAX);
+    // Only a large snapshot is an object of its own, which is garbage as soon as it is replaced.
+    const bytes = this.#bytes(SNAPSHOT_BYTES_MAX, at % 8 === 0 ? 0 : SMALL_OBJECT_BYTES_MAX);
     assertStatus(await this.api.put(`${path}/snapshot/${at}`, TYPE, bytes), 204, path);
     this.streams.set(path, { ...stream, snapshot: { at, bytes } });
   }
@@ -111,8 +113,8 @@ class Life {
     return `/${this.bucket}/${this.seed}-${this.#made++}`;
   }
 
-  #bytes(most: number): Uint8Array<ArrayBuffer> {
-    return patterned(1 + this.#below(most), this.#below(256)) as Uint8Array<ArrayBuffer>;
+  #bytes(most: number, more = 0): Uint8Array<ArrayBuffer> {
+    return patterned(more + 1 + this.#below(most), this.#below(256)) as Uint8Array<ArrayBuffer>;
   }
 
   #below(bound: number): number {
