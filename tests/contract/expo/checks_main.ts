@@ -8,6 +8,9 @@ const [name = "", urls = ""] = process.argv.slice(2);
 const check = { ...WITH_ANY_FETCH, ...WITH_STREAMS, ...WITHOUT_STREAMS }[name];
 assert.ok(check, `there is no check "${name}"`);
 // Otherwise, the checks would pass for the wrong reason.
-assert.ok(!("throwIfAborted" in AbortSignal.prototype || "body" in Response.prototype));
+assert.ok(
+  !(Symbol.for("nodejs.util.inspect.custom") in AbortSignal.prototype ||
+    "body" in Response.prototype),
+);
 await check(JSON.parse(urls));
 process.exit();

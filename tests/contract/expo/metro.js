@@ -14,9 +14,12 @@ import process from "node:process";
 const [installation, folder] = process.argv.slice(2).map((path) => realpathSync(path));
 const require = createRequire(join(installation, "package.json"));
 
+/** Defines `DOMException` and `structuredClone`. The package doesn't export it. */
+const SET_UP_DOM = "node_modules/react-native/src/private/setup/setUpDOM.js";
 /** The parts of an app's start that the client depends on, in their order. */
 const ENTRY = `
   require("expo/virtual/streams");
+  require(${JSON.stringify(join(installation, SET_UP_DOM))}).default();
   require("react-native/Libraries/Core/setUpXHR");
   require("react-native/Libraries/Core/setUpNavigator");
   require("react-native/Libraries/EventEmitter/RCTDeviceEventEmitter");
@@ -25,6 +28,7 @@ const ENTRY = `
 `;
 /** Modules that would need the rest of an app. */
 const REPLACED = {
+  "react-native/setup-env": "",
   "react-native/Libraries/Core/InitializeCore": "",
   "expo-modules-core": "exports.requireNativeModule = (name) => __turboModuleProxy(name);",
   "../WebSocket/WebSocket": "",

@@ -14,7 +14,7 @@ import { NATIVE_MODULES } from "./native.ts";
 const MISSING = [
   ...["AbortController", "AbortSignal", "Blob", "BroadcastChannel", "Buffer", "crypto"],
   ...["DOMException", "fetch", "File", "FormData", "Headers", "navigator", "process"],
-  ...["ReadableStream", "Request", "Response", "structuredClone", "TextDecoder"],
+  ...["ReadableStream", "Request", "Response", "structuredClone"],
   ...["TextDecoderStream", "TextEncoderStream", "URL", "URLSearchParams"],
 ];
 
