@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
+import { serveStatic } from "@hono/node-server/serve-static";
 import { Hono } from "hono";
-import { serveStatic } from "hono/deno";
 import { sharedBrowser } from "../console/browser.ts";
 import { browserOptions } from "../http/browser.ts";
 
