@@ -62,11 +62,16 @@ const READ_CACHE = `(async () => {
   return { updates: updates.map((update) => [...update]), confirmed };
 })()`;
 
-async function isCacheConfirmed({ page }: Tab): Promise<boolean> {
+async function cacheOf({ page }: Tab): Promise<{ doc: Y.Doc; confirmed?: string }> {
   const cache = await page.evaluate<{ updates: number[][]; confirmed?: string }>(READ_CACHE);
   const doc = new Y.Doc();
   for (const update of cache.updates) Y.applyUpdate(doc, Uint8Array.from(update));
-  return cache.confirmed !== undefined && !hasEditsBeyond(doc, decodeVersion(cache.confirmed));
+  return { doc, confirmed: cache.confirmed };
+}
+
+async function isCacheConfirmed(tab: Tab): Promise<boolean> {
+  const { doc, confirmed } = await cacheOf(tab);
+  return confirmed !== undefined && !hasEditsBeyond(doc, decodeVersion(confirmed));
 }
 
 Deno.test("the editor of docs/editors.md", browserOptions, async (test) => {
@@ -91,6 +96,9 @@ Deno.test("the editor of docs/editors.md", browserOptions, async (test) => {
   await test.step("offline edits survive a reload, and a first visit waits", async () => {
     app.link.break();
     await kim.type("end", "!");
+    // A reload aborts a write to IndexedDB, which takes a while on a busy machine.
+    const cachedText = async () => `${(await cacheOf(kim)).doc.getXmlFragment("default")}`;
+    await eventually(async () => (await cachedText()).includes("!"), "Kim's cache has the edit");
     await kim.page.reload();
     await kim.shows(`${EDITED}!`);
     await kim.says(/^(?!Saved)/);
