@@ -116,7 +116,8 @@ function readInline(load: Load, path: string, limit: number | undefined): Promis
     if (!snapshotOffset) throw alteredResponseError("Stream-Snapshot-Offset");
     const start = { reply, snapshotOffset }, hasSnapshot = snapshotOffset !== BEGINNING;
     if (reply.status === 204) {
-      await reply.chunks.read();
+      // Only the end of a body stops its timer, and an empty chunk can come first.
+      while (await reply.chunks.read());
       return { ...start, isOmitted: true };
     }
     // A normal read joins messages of bytes, and begins with the rows of a compacted stream. So only
