@@ -32,7 +32,11 @@ export function auditIfSmall(state: GroupData): void {
   const parts = streams.size +
     buckets.count() + cursorSets.size +
     objects.count + objects.references;
-  if (parts <= SMALL_PARTS_MAX) audit(state);
+  if (parts > SMALL_PARTS_MAX) return;
+  audit(state);
+  // The import of a selection also has the small objects of other streams.
+  const isUsed = objects.small.all().every(({ references }) => references > 0);
+  invariant(isUsed, "a small object ends with its last reference");
 }
 
 /** Checks all invariants, if they are enabled. */
@@ -140,7 +144,6 @@ function auditObjects(state: GroupData, streams: readonly Stream[]): void {
   }
   for (const { number, references, length, hot, within, at } of objects.small.all()) {
     invariant(addsUp(state, references, counts.get(number) ?? 0), "an object's references add up");
-    invariant(references > 0, "a small object ends with its last reference");
     if (hot === undefined) refer(within, at + length);
   }
   for (const { number, references, unreferencedMs } of objects.all()) {

@@ -9,6 +9,7 @@
 
 import { COMMAND_VERSION_FIRST } from "../codec/codec.ts";
 import type { Objects } from "../cold/objects.ts";
+import type { SmallObject } from "../cold/small_objects.ts";
 import type { PinnedRange } from "../cold/state.ts";
 import { foldItems } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
@@ -31,8 +32,6 @@ export const EXPORT_VERSION_COLD = 2;
 
 /** The format version without cold objects. An export uses the lowest version that it can. */
 export const EXPORT_VERSION_HOT = 1;
-
-const NOTHING = new Uint8Array(0);
 
 /** Start of every export. */
 export const EXPORT_MAGIC = "ursula-group";
@@ -98,26 +97,29 @@ function objectItems(objects: Objects): Item[] {
   return items;
 }
 
-/** Returns the items for the current small objects. There can be millions, so they are made lazily. */
+/**
+ * Returns the items for the current small objects, in the order of their numbers, which an import
+ * keeps. There can be millions, so only their fields are copied now.
+ */
 export function smallObjectItems({ small }: Objects): Iterable<Item> {
-  const hot = Array.from(small.queue.items(), ({ number, hot }) => ({ number, hot }));
-  const flushed = small.all().filter(({ hot }) => hot === undefined).toArray();
-  // A repack can move them before their items are made.
-  const places = new Float64Array(2 * flushed.length);
-  for (const [i, { within, at }] of flushed.entries()) {
-    places[2 * i] = within;
-    places[2 * i + 1] = at;
-  }
-  const rows = flushed.values().map(({ number, length }, i) => {
-    return { number, length, within: places[2 * i] ?? 0, at: places[2 * i + 1] ?? 0 };
+  const all = small.all().map(({ number, length, within, at, hot }) => {
+    return { number, length, within, at, hot };
   });
-  return (function* () {
-    yield* recordsOf("smallObjects", {}, rows);
-    for (const { number, hot: bytes = NOTHING } of hot) {
-      yield recordOf("hotObject", { number, length: bytes.length });
-      yield* rawItems(bytes);
-    }
-  })();
+  return itemsOfSmall(all.toArray());
+}
+
+function* itemsOfSmall(
+  all: readonly Omit<SmallObject, "references">[],
+): Generator<Item, void, void> {
+  let from = 0;
+  for (const [at, { number, length, hot }] of all.entries()) {
+    if (hot === undefined) continue;
+    yield* recordsOf("smallObjects", {}, all.slice(from, at));
+    yield recordOf("hotObject", { number, length });
+    yield* rawItems(hot);
+    from = at + 1;
+  }
+  yield* recordsOf("smallObjects", {}, all.slice(from));
 }
 
 /**
