@@ -16,6 +16,8 @@ const require = createRequire(join(installation, "package.json"));
 
 /** Defines `DOMException` and `structuredClone`. The package doesn't export it. */
 const SET_UP_DOM = "node_modules/react-native/src/private/setup/setUpDOM.js";
+/** By its package name, this would be the file for the web, because exports ignore the platform. */
+const EXPO_RUNTIME = "node_modules/expo/build/winter/runtime";
 /** The parts of an app's start that the client depends on, in their order. */
 const ENTRY = `
   require("expo/virtual/streams");
@@ -24,7 +26,7 @@ const ENTRY = `
   require("react-native/Libraries/Core/setUpNavigator");
   require("react-native/Libraries/EventEmitter/RCTDeviceEventEmitter");
   globalThis.reactNativeFetch = fetch;
-  require("expo/src/winter/runtime");
+  require(${JSON.stringify(join(installation, EXPO_RUNTIME))});
 `;
 /** Modules that would need the rest of an app. */
 const REPLACED = {

@@ -28,4 +28,6 @@ Object.assign(globalThis, {
   __turboModuleProxy: (name: string) => NATIVE_MODULES[name],
 });
 runInThisContext(readFileSync(filename, "utf8"), { filename });
-if (fetchName === "react-native") globalThis.fetch = Object(globalThis).reactNativeFetch;
+const { reactNativeFetch } = Object(globalThis);
+if (fetch === reactNativeFetch) throw new Error("the bundle lacks Expo's globals");
+if (fetchName === "react-native") globalThis.fetch = reactNativeFetch;
