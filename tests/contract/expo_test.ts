@@ -9,10 +9,15 @@ import { openOtherServer } from "./expo/other_server.ts";
 import { inProcess } from "./launchers/process.ts";
 import { runScenarios } from "./runner.ts";
 import { SCENARIOS } from "./scenarios/mod.ts";
+import { firstLoads } from "./scenarios/snapshots.ts";
 
+const FIRST_LOADS = firstLoads(true).map((one) => ({ ...one, name: `snapshots: ${one.name}` }));
 /** An app has no `crypto` to verify a webhook, and can't receive one. */
-const FOR_APPS = SCENARIOS.filter(({ name }) => !/webhook/.test(name));
-const SHORT_SET = FOR_APPS.filter(({ everyRuntime }) => everyRuntime);
+const FOR_APPS = SCENARIOS.filter(({ name }) => !/webhook/.test(name))
+  .map((scenario) => FIRST_LOADS.find(({ name }) => name === scenario.name) ?? scenario);
+/** React Native's `fetch` returns nothing of a body that breaks, so a download can't resume. */
+const FOR_POLLING = FOR_APPS.filter(({ name }) => !/breaks after every/.test(name));
+const SHORT_SET = FOR_POLLING.filter(({ everyRuntime }) => everyRuntime);
 const CONCURRENCY = 10;
 
 const folder = await Deno.makeTempDir({ prefix: "ursula-expo-" });
@@ -31,7 +36,7 @@ Deno.test("the TypeScript client keeps the contract with Expo's fetch", async (t
 
 Deno.test("the TypeScript client keeps the contract with React Native's fetch", async (test) => {
   const { command, env } = await appOf("./expo/polling_main.ts", "react-native");
-  await runScenarios(test, inProcess(command, env), isLong ? FOR_APPS : SHORT_SET, CONCURRENCY);
+  await runScenarios(test, inProcess(command, env), isLong ? FOR_POLLING : SHORT_SET, CONCURRENCY);
 });
 
 for (

@@ -8,6 +8,8 @@
 import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import { type IncomingMessage, request } from "node:http";
+import { pipeline, type Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
 
 type HeaderList = [name: string, value: string][];
 
@@ -29,6 +31,7 @@ type BlobPart = { type: "string"; data: string } | { type: "blob"; data: BlobDat
 interface Received {
   readonly message: IncomingMessage;
   readonly url: string;
+  readonly body: Readable;
 }
 
 // The app replaces these globals.
@@ -47,15 +50,30 @@ async function send(
   for (const [name, value] of headers) {
     if (typeof value !== "string" || /[^\t -~]/.test(value)) throw new Error(`invalid ${name}`);
   }
+  // OkHttp asks for gzip and decodes it, unless the app chooses an encoding or a range.
+  const decodes = !headers.some(([name]) => /^(accept-encoding|range)$/i.test(name));
+  const fields = { ...Object.fromEntries(headers), ...decodes && { "accept-encoding": "gzip" } };
   const message = await new Promise<IncomingMessage>((resolve, reject) => {
-    const sent = request(url, { method, headers: Object.fromEntries(headers) }, resolve);
+    const sent = request(url, { method, headers: fields }, resolve);
     sent.on("error", reject).end(body);
     signal.addEventListener("abort", () => sent.destroy());
   });
-  if (![301, 302, 303].includes(message.statusCode ?? 0)) return { message, url };
+  if (![301, 302, 303].includes(message.statusCode ?? 0)) {
+    return { message, url, body: decodes && method !== "HEAD" ? decode(message) : message };
+  }
   message.resume();
   const next = new URL(message.headers.location ?? "", url).href;
   return await send(next, { method: "GET", headers }, undefined, signal);
+}
+
+/** Returns the plain body, and removes the headers that describe the compressed one. */
+function decode(message: IncomingMessage): Readable {
+  const { headers, statusCode } = message;
+  if (headers["content-encoding"] !== "gzip" || statusCode === 304) return message;
+  delete headers["content-encoding"];
+  delete headers["content-length"];
+  // Its reader gets the error.
+  return pipeline(message, createGunzip(), () => {});
 }
 
 function headersOf({ headers }: IncomingMessage): HeaderList {
@@ -92,7 +110,7 @@ class NativeResponse extends EventEmitter {
 
   receive(received: Received): void {
     this.received = received;
-    this.#ended = this.#pump(received.message);
+    this.#ended = this.#pump(received.body);
   }
 
   async startStreaming(): Promise<Uint8Array | null> {
@@ -118,9 +136,9 @@ class NativeResponse extends EventEmitter {
   }
 
   /** Only a stream that has started hears of a broken connection. */
-  async #pump(message: IncomingMessage): Promise<void> {
+  async #pump(body: Readable): Promise<void> {
     try {
-      for await (const chunk of message) {
+      for await (const chunk of body) {
         if (this.#state === "cancelled") break;
         if (this.#state === "buffering") this.#chunks.push(chunk);
         else this.emit("didReceiveResponseData", new Uint8Array(chunk));
@@ -169,10 +187,11 @@ async function sendRequest(
   requests.set(id, control);
   try {
     const body = base64 ? Buffer.from(base64, "base64") : Buffer.from(string ?? "");
-    const { message, url: finalUrl } = await send(url, { method, headers }, body, control.signal);
+    const received = await send(url, { method, headers }, body, control.signal);
+    const { message, url: finalUrl } = received;
     const fields = Object.fromEntries(headersOf(message));
     emit("didReceiveNetworkResponse", message.statusCode, fields, finalUrl);
-    const bytes = Buffer.concat(await message.toArray());
+    const bytes = Buffer.concat(await received.body.toArray());
     blobs.set(`${id}`, bytes);
     emit("didReceiveNetworkData", { blobId: `${id}`, offset: 0, size: bytes.length });
     emit("didCompleteNetworkResponse", null);

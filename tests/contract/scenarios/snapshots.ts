@@ -88,8 +88,9 @@ const SIZES = {
   "a small document": [100, 300],
 } as const;
 
-export const SNAPSHOTS: Scenario[] = [
-  ...forEach(SIZES, (what, [inSnapshot, after]) => ({
+/** @param isApp whether the client downloads a large snapshot uncompressed, to know its length */
+export function firstLoads(isApp: boolean): Scenario[] {
+  return forEach(SIZES, (what, [inSnapshot, after]) => ({
     name: `a first load with ${what} is no larger than its compressed data`,
     async run(context) {
       const { server, stream } = context;
@@ -97,16 +98,25 @@ export const SNAPSHOTS: Scenario[] = [
       await server.put(stream, inSnapshot ? ["a", ...messages] : messages);
       if (inSnapshot) await server.put(`${stream}/snapshot/${offset('"a",'.length)}`, state);
       let bytes = 0;
-      injectEncoded(context, reads, async (request, forward) => {
+      const link = injectEncoded(context, reads, async (request, forward) => {
         const response = await forward(request), body = await bodyOf(response);
         bytes += body.length;
         return { ...response, body: [body] };
       });
       await assertLoads(context, inSnapshot ? [state, ...messages] : messages);
-      const least = gzipSync(JSON.stringify([state, messages]), { level: 1 }).length;
-      assert.ok(bytes <= 1.2 * least + 2_000, `${bytes} bytes instead of ${least}`);
+      const plain = isApp ? link.requests.filter(downloads) : [];
+      for (const { headers } of plain) assert.equal(headers["accept-encoding"], "identity");
+      const plainBytes = plain.length ? JSON.stringify(state).length : 0;
+      const compressed = plain.length ? [messages] : [state, messages];
+      const least = gzipSync(JSON.stringify(compressed), { level: 1 }).length;
+      const limit = plainBytes + 1.2 * least + 2_000;
+      assert.ok(bytes <= limit, `${bytes} bytes instead of ${plainBytes + least}`);
     },
-  })),
+  }));
+}
+
+export const SNAPSHOTS: Scenario[] = [
+  ...firstLoads(false),
   ...forEach(LINKS, (what, fault) => ({
     name: `3 MB arrive on a link that ${what} after every 300 kB`,
     everyRuntime: what === "breaks",
