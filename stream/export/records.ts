@@ -278,6 +278,7 @@ export const RECORDS = {
     discardedIn: since(23, optional(number)),
     discardedBelow: since(23, optional(group({ json: number, bytes: number }))),
     stateName: since(23, optional(text)),
+    discardedBefore: since(24, optional(group({ json: number, bytes: number }))),
   }),
 
   // Since command version 6.

@@ -22,6 +22,7 @@ import {
   foldedTo,
   KEYED_FOLDS,
   originOf,
+  type PerType,
   supports,
   TOTALS_FOLD,
 } from "./folds.ts";
@@ -180,18 +181,19 @@ function setBucketFold(state: GroupData, id: string, change: BucketFold): Bucket
   const isDiscarding = (change.discardedIn ?? 0) > (old?.discardedIn ?? 0);
   // A group that has never had a fold of the bucket has none of its states.
   const discarded = old && isDiscarding ? had ?? settings : undefined;
-  const below = (type: "json" | "bytes"): number =>
-    discarded?.takes === type || discarded?.takes === "all"
-      ? cold.nextNumber
-      : old?.discardedBelow?.[type] ?? 0;
+  const raise = (limits: PerType | undefined, now: number): PerType | undefined =>
+    discarded === undefined ? limits : {
+      json: discarded.takes === "bytes" ? limits?.json ?? 0 : now,
+      bytes: discarded.takes === "json" ? limits?.bytes ?? 0 : now,
+    };
+  const hasSmallObjects = state.commandVersion >= SINCE.smallObjects;
   const keepsName = state.commandVersion >= SINCE.replacingFolds && !isDiscarding &&
     isModule(had?.fold ?? "") && isModule(settings?.fold ?? "");
   const fold: BucketFold = {
     ...change,
     discardedIn: isDiscarding ? change.discardedIn : old?.discardedIn ?? change.discardedIn,
-    discardedBelow: discarded
-      ? { json: below("json"), bytes: below("bytes") }
-      : old?.discardedBelow,
+    discardedBelow: raise(old?.discardedBelow, cold.nextNumber),
+    discardedBefore: hasSmallObjects ? raise(old?.discardedBefore, state.index) : undefined,
     stateName: keepsName ? stateNameIn(old) : undefined,
   };
   folds.buckets.set(copyText(id), fold);

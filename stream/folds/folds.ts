@@ -75,12 +75,20 @@ export interface BucketFold {
    * In this group, the states in objects below these numbers are discarded: those of JSON streams,
    * and those of other streams.
    */
-  readonly discardedBelow?: { readonly json: number; readonly bytes: number } | undefined;
+  readonly discardedBelow?: PerType | undefined;
+  /** The same for small objects, as log indexes. */
+  readonly discardedBefore?: PerType | undefined;
   /**
    * If a module has replaced others: the digest of the first one. It stays the name of the states,
    * because the rows of parked streams have it.
    */
   readonly stateName?: string | undefined;
+}
+
+/** A number for JSON streams, and one for other streams. */
+export interface PerType {
+  readonly json: number;
+  readonly bytes: number;
 }
 
 /** A change to a bucket's fold that isn't in all groups yet. */

@@ -18,8 +18,9 @@ export function foldItems({ modules, buckets }: FoldTable): Item[] {
     }
   }
   for (const [bucket, fold] of buckets) {
-    const { discardedIn, discardedBelow, stateName } = fold;
-    items.push(recordOf("bucketFold", { bucket, ...fold, discardedIn, discardedBelow, stateName }));
+    const { discardedIn, discardedBelow, discardedBefore, stateName } = fold;
+    const optional = { discardedIn, discardedBelow, discardedBefore, stateName };
+    items.push(recordOf("bucketFold", { bucket, ...fold, ...optional }));
   }
   return items;
 }
