@@ -17,6 +17,7 @@ import {
   machineOf,
   MULTI_WRITERS,
   OFFICIAL,
+  ON_DENO,
   ON_NODE,
   REDIS,
   roundsOf,
@@ -55,6 +56,8 @@ const TABLES: readonly Table[] = [
   latencyAt(2_000, { "p99 of the first 8 s, ms": "cold p99 ms" }),
   snapshotsOf("Publishing", "publish ms"),
   snapshotsOf("Bootstraps", "bootstrap ms"),
+  loadOf("First load", "first"),
+  loadOf("Repeated load", "repeated"),
   {
     heading: "Background work",
     scenario: "background",
@@ -315,9 +318,14 @@ function neighbors(): string[][] {
   ]);
 }
 
+/** A row for each name. If its results come from several versions of a runtime, it lists them. */
 function machines(): string[][] {
-  const all = new Set(Object.values(readResults()).map(({ machine }) => machine));
-  return [...all].sort().map((machine) => [shortName(machine), machine]);
+  const all = Object.values(readResults()).map(({ machine }) => machine);
+  const inOrder = all.toSorted(new Intl.Collator("en", { numeric: true }).compare);
+  return [...Map.groupBy(inOrder, shortName)].map(([name, same]) => [
+    name,
+    [...new Set(same.flatMap((machine) => machine.split(", ")))].join(", "),
+  ]);
 }
 
 function captionOf(scenario: string): string {
@@ -341,6 +349,21 @@ function snapshotsOf(corner: string, figure: string): Table {
     MEGABYTES.map((size) => [`${size} MB, ms`, `${size} MB: ${figure}`]),
   );
   return { heading: "Snapshots", scenario: "snapshots", corner, rows: CLUSTERS, columns };
+}
+
+function loadOf(corner: string, load: string): Table {
+  const rows = {
+    "On Node": ON_NODE,
+    "On Deno": ON_DENO,
+    "Ursula in Rust": "Ursula in Rust, fsync",
+  };
+  const columns = {
+    "kB": `${load}: kB`,
+    "Requests": `${load}: requests`,
+    "On loopback, ms": `${load}: loopback ms`,
+    "On the link, ms": `${load}: link ms`,
+  };
+  return { heading: "Loading a board", scenario: "first-load", corner, rows, columns };
 }
 
 function startOf(scenario: string, corner: string): Table {
