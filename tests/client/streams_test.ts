@@ -110,19 +110,28 @@ Deno.test("a snapshot is complete even if many messages follow it", async () => 
 });
 
 Deno.test("many JSON messages after a snapshot come from a normal read, each once", async () => {
-  for (
-    const [count, length, batchCount] of [[200, 1, 1], [2_000, 1, 2], [5, 100_000, 2]] as const
-  ) {
+  // Without `onSnapshot`, a reader first tries a normal read from the beginning.
+  const inline = ["", "/bootstrap"], apart = [...inline, "", "/snapshot"];
+  const cases = [[200, 1, inline], [2_000, 50, apart], [5, 100_000, apart]] as const;
+  for (const [count, length, expectedRoutes] of cases) {
     const name = `shop/after-${count}`, texts = ursula.stream<string, string>(name);
     await texts.create();
     await texts.append("old");
     await publish(name, `"state"`);
     const sent = Array.from({ length: count }, (_, index) => `${index}`.padEnd(length));
     await Promise.all(sent.map((text) => texts.append(text)));
-    const batches = await Array.fromAsync(texts.open({ live: false }).batches());
+    const routes: string[] = [];
+    const watched = new Ursula(server.url, {
+      fetch(input, init) {
+        routes.push(/\/(bootstrap|snapshot)/.exec(String(input))?.[0] ?? "");
+        return fetch(input, init);
+      },
+    });
+    const batches = await Array.fromAsync(watched.stream(name).open({ live: false }).batches());
     assert.deepEqual(batches.flatMap(({ snapshot }) => snapshot ?? []), [{ state: "state" }]);
     assert.deepEqual(batches.flatMap(({ messages }) => messages), sent);
-    assert.equal(batches.length, batchCount);
+    assert.deepEqual(routes.toSorted(), expectedRoutes.toSorted());
+    assert.equal(batches.length, 1);
     assert.equal(batches.at(-1)?.offset, (await texts.info())?.offset);
   }
 });
