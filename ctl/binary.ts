@@ -59,7 +59,8 @@ export function isBinaryAfterText(message: Uint8Array, contentType: string): boo
   return isLines ? SIGNATURE.test(latin1(bytes)) : isBinary(bytes, contentType);
 }
 
-function latin1(bytes: Uint8Array): string {
+/** Decodes bytes so that each one is one character. */
+export function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 

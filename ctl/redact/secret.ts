@@ -7,6 +7,7 @@
  */
 
 import { Buffer } from "node:buffer";
+import { latin1 } from "../binary.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { inUtf8, wholeOf } from "../lines.ts";
 import type { Machine } from "../machine.ts";
@@ -47,7 +48,7 @@ export class Secret {
   /** @throws {UsageError} if there is nothing to mask, or if it may not be what the user means */
   constructor(input: Uint8Array) {
     // Editors and `echo` add a byte order mark or a line break, which the stream doesn't have.
-    const text = textOf(input).replace(/^\xef\xbb\xbf/, "").replace(/[\r\n]+$/, "");
+    const text = latin1(input).replace(/^\xef\xbb\xbf/, "").replace(/[\r\n]+$/, "");
     if (/^[* \t\r\n]*$/.test(text)) {
       throw new UsageError("the secret on standard input is empty, or has only * and spaces");
     }
@@ -84,7 +85,7 @@ export class Secret {
 
   /** Returns the matches in order, plain or JSON-escaped. Those that overlap count as one. */
   findIn(bytes: Uint8Array): Range[] {
-    return this.#find(textOf(bytes), DEPTH_MAX);
+    return this.#find(latin1(bytes), DEPTH_MAX);
   }
 
   #find(text: string, depth: number): Range[] {
@@ -104,15 +105,11 @@ function isKeyLine(line: string): boolean {
   return line.length >= KEY_LINE_BYTES_MIN && (BASE64.test(line) || BASE64_URL.test(line));
 }
 
-function textOf({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString("latin1");
-}
-
 /** Returns the UTF-8 bytes that a JSON escape stands for. */
 function unescaped(escape: string): string {
   const letter = escape.charAt(1);
   if (letter !== "u") return CONTROLS[letter] ?? letter;
-  return textOf(Buffer.from(JSON.parse(`"${escape}"`)));
+  return latin1(Buffer.from(JSON.parse(`"${escape}"`)));
 }
 
 /** Converts ordered ranges of the decoded text to ranges of `text` that cover whole escapes. */
