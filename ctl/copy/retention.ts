@@ -18,7 +18,7 @@ export type RetentionRule = "source" | "longer" | "drop";
 /** The retention of a stream or a bucket. */
 export type Limits = Pick<CopiedSettings, "max_age" | "max_bytes">;
 
-/** A stream that is to be copied. It is only read if its description isn't enough. */
+/** A source stream. The checks below only call `read` to get the length of its first message. */
 type Candidate = Pick<SourceStream, "description" | "read">;
 
 /**

@@ -120,7 +120,7 @@ async function snapshotReply(
  * Answers a `GET` or `HEAD` with a snapshot that has just been found: conditionally, in part or
  * compressed. Call this within {@linkcode respondCurrent}.
  */
-export async function respondSnapshot(
+async function respondSnapshot(
   context: SnapshotsContext,
   request: HttpRequest,
   key: StreamKey,

@@ -95,8 +95,8 @@ export class Flusher implements ColdJob {
   }
 
   /**
-   * Flushes the current hot data of one stream, with its small objects, even if it isn't due, and nothing else of the
-   * group. Returns how much that was, and why it ended.
+   * Flushes the current hot data of one stream, with its small objects, even if it isn't due, and
+   * nothing else of the group. Returns how much that was, and why it ended.
    */
   async flushNow(group: Group, key: StreamKey, limitMs: number): Promise<FlushedNow> {
     const { clock, tier: { setup } } = this.#parts;
