@@ -96,6 +96,8 @@ export const STREAM_EARLIEST_OFFSET = "stream-earliest-offset";
 export const STREAM_FIRST_OFFSET = "stream-first-offset";
 /** Offset of the current snapshot. */
 export const STREAM_SNAPSHOT_OFFSET = "stream-snapshot-offset";
+/** Offset of the newest snapshot that waits for a subscription. Only in a stream's `HEAD`. */
+export const STREAM_PENDING_SNAPSHOT_OFFSET = "stream-pending-snapshot-offset";
 /** Length of the whole snapshot, before any compression. */
 export const STREAM_SNAPSHOT_LENGTH = "stream-snapshot-length";
 /** The stream's content type, in a 204 response. nginx removes `Content-Type` from those. */
@@ -162,6 +164,7 @@ export const EXPOSED_HEADERS: readonly string[] = [
   STREAM_EARLIEST_OFFSET,
   STREAM_FIRST_OFFSET,
   STREAM_SNAPSHOT_OFFSET,
+  STREAM_PENDING_SNAPSHOT_OFFSET,
   STREAM_SNAPSHOT_LENGTH,
   STREAM_CONTENT_TYPE,
   STREAM_TRUNCATED_OFFSET,

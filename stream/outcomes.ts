@@ -46,6 +46,8 @@ export interface StreamFacts {
   readonly inputRecovery?: string;
   /** The retention limits of the stream, or else of its bucket. */
   readonly retention?: Retention;
+  /** The position of the newest pending snapshot, if there is one. */
+  readonly pendingSnapshot?: number;
   /** Only for a copy, see `CopyMetadata.firstPosition`. */
   readonly firstPosition?: number;
   /** Only for a fork: the key of its source, and the position where it branches off. */

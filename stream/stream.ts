@@ -281,7 +281,7 @@ export function retentionOf({ key, rare, bucket }: Stream): Retention | undefine
 /** Returns the current facts of a stream, for responses. */
 export function factsOf(stream: Stream): StreamFacts {
   const rare = stream.rare;
-  const facts = {
+  let facts: StreamFacts = {
     incarnation: stream.incarnation,
     contentType: stream.type.text,
     json: stream.type.json,
@@ -296,6 +296,8 @@ export function factsOf(stream: Stream): StreamFacts {
     streamSeq: rare === undefined ? undefined : rare.lastStreamSeq,
     retention: retentionOf(stream),
   };
+  const pendingSnapshot = rare?.pending?.at(-1)?.offset;
+  if (pendingSnapshot !== undefined) facts = { ...facts, pendingSnapshot };
   if (rare?.fork === undefined) {
     const firstPosition = rare?.copy?.firstPosition;
     return firstPosition === undefined ? facts : { ...facts, firstPosition };

@@ -69,6 +69,20 @@ export async function subscriptions(
   await screen.result({ subscriptions });
   const rows = subscriptions.map(cellsOf);
   for (const line of table([...HEAD, ...LAST], rows)) await screen.line(line);
+  for (const line of subscriptions.flatMap(snapshotLinesOf)) await screen.line(line);
+}
+
+/** Says which streams aren't compacted, because their snapshots wait for a subscription. */
+function snapshotLinesOf(subscription: SubscriptionStatus): string[] {
+  const { id, bucket, snapshots_pending = 0, pending_snapshots = [] } = subscription;
+  const start = `${id}${bucket === null ? "" : ` of bucket ${bucket}`} holds up`;
+  const more = snapshots_pending - pending_snapshots.length;
+  return [
+    ...pending_snapshots.map(({ stream, offset }) =>
+      `${start} the pending snapshot of /${stream} at offset ${offset}`
+    ),
+    ...more > 0 ? [`${start} the pending snapshots of ${plural(more, "more stream")}`] : [],
+  ];
 }
 
 async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<void> {

@@ -12,6 +12,7 @@ import {
   STREAM_INPUT,
   STREAM_INPUT_OWNER,
   STREAM_INPUT_RECOVERY,
+  STREAM_PENDING_SNAPSHOT_OFFSET,
   STREAM_SEQ,
   STREAM_SNAPSHOT_OFFSET,
   STREAM_TRUNCATED_OFFSET,
@@ -154,6 +155,9 @@ export function metadataHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
   headers[STREAM_BYTES] = String(Math.max(0, facts.tail - facts.earliest));
   if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
   if (snapshot !== undefined) headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, snapshot.offset);
+  if (facts.pendingSnapshot !== undefined) {
+    headers[STREAM_PENDING_SNAPSHOT_OFFSET] = offsetText(facts, facts.pendingSnapshot);
+  }
   if (facts.streamSeq !== undefined) headers[STREAM_SEQ] = headerSafe(facts.streamSeq);
   if (facts.input !== undefined) {
     headers[STREAM_INPUT] = facts.input;

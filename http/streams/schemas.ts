@@ -213,6 +213,10 @@ const SETTINGS_HEADERS: readonly Parameter[] = [
   header("Stream-Bytes", integer("The size of the messages that can still be read.")),
   EARLIEST_OFFSET,
   SNAPSHOT_OFFSET,
+  header(
+    "Stream-Pending-Snapshot-Offset",
+    about(OFFSET, "The offset of the newest snapshot that waits for a subscription."),
+  ),
   header("Stream-Seq", text("The last value that was accepted.")),
   header("Stream-Input", text("With `input`: how far that stream has been processed.")),
   header("Stream-Input-Owner", text("With `input`: the subscription that has done that, or `-`.")),

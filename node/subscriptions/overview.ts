@@ -8,12 +8,13 @@ import type { Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import {
   bucketOf,
+  formatOffset,
   type SubscriptionList,
   type SubscriptionStatus,
   type WebhooksResumed,
 } from "../../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
-import { DELIVERIES, type SubscriptionView } from "../../stream/mod.ts";
+import { DELIVERIES, HELD_UP_NAMED_MAX, type SubscriptionView } from "../../stream/mod.ts";
 import { askAll } from "../routing/cluster.ts";
 import { submitToGroups } from "../routing/retry.ts";
 import { creatorName } from "./creators.ts";
@@ -134,6 +135,21 @@ function statusOf(
       streams_failing: failing,
       given_up: givenUp,
     }),
+    ...snapshotsOf(pending),
+  };
+}
+
+function snapshotsOf(
+  pending: readonly Pending[],
+): Pick<SubscriptionStatus, "snapshots_pending" | "pending_snapshots"> {
+  const groups = pending.flatMap(({ heldUp }) => heldUp ?? []);
+  if (groups.length === 0) return {};
+  return {
+    snapshots_pending: groups.reduce((sum, { streams }) => sum + streams, 0),
+    pending_snapshots: groups.flatMap(({ named }) => named)
+      .sort((one, other) => compare(one.key, other.key))
+      .slice(0, HELD_UP_NAMED_MAX)
+      .map(({ key, offset }) => ({ stream: key, offset: formatOffset(offset) })),
   };
 }
 

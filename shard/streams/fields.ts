@@ -33,6 +33,7 @@ export const streamFacts: Field<StreamFacts> = record({
   retention: optional(retention),
   origin: optional(record({ key: text, anchor: uint })),
   firstPosition: optional(uint),
+  pendingSnapshot: optional(uint),
 });
 
 /** What a group knows about a bucket. */

@@ -102,6 +102,7 @@ export const pendingEvents: Field<PendingEvents> = record({
   streams: uint,
   waitedMs: uint,
   ...progress,
+  heldUp: optional(record({ streams: uint, named: list(record({ key, offset: uint })) })),
 });
 
 /** The wire format of a dead letter's state. */

@@ -213,24 +213,13 @@ export class CursorTable {
     return this.#index.of(stream);
   }
 
-  /**
-   * Returns the position of the first byte that a worker still has to process, or that is
-   * retained for an open dead letter at `nowMs`. Returns Infinity if there is none.
-   */
+  /** Returns the lowest {@linkcode firstNeededBy} of all subscriptions, or Infinity. */
   firstNeeded(stream: Stream, nowMs: number): number {
     let from = Infinity;
     for (const cursorSet of this.size === 0 ? [] : this.of(stream)) {
-      const next = cursorSet.cursors.get(stream)?.position ?? beginningFor(cursorSet, stream);
-      from = Math.min(
-        from,
-        next ?? from,
-        cursorSet.queue?.letters.retainedFrom(stream, nowMs) ?? from,
-      );
-      for (const retry of cursorSet.queue?.retries.get(stream) ?? []) {
-        from = Math.min(from, retry.from);
-      }
+      from = Math.min(from, firstNeededBy(cursorSet, stream, nowMs));
     }
-    return from < stream.tail ? from : Infinity;
+    return from;
   }
 
   /** Returns the last known end of a message at or before {@linkcode CursorTable.firstNeeded}. */
@@ -405,6 +394,18 @@ export class CursorTable {
       this.#positionFootprint.touch(cursorSet);
     }
   }
+}
+
+/**
+ * Returns the position of the first byte that a worker still has to process, or that is retained
+ * for an open dead letter at `nowMs`. Returns Infinity if there is none.
+ */
+export function firstNeededBy(cursorSet: CursorSet, stream: Stream, nowMs: number): number {
+  const { cursors, queue } = cursorSet;
+  const next = cursors.get(stream)?.position ?? beginningFor(cursorSet, stream) ?? Infinity;
+  let from = Math.min(next, queue?.letters.retainedFrom(stream, nowMs) ?? Infinity);
+  for (const retry of queue?.retries.get(stream) ?? []) from = Math.min(from, retry.from);
+  return from < stream.tail ? from : Infinity;
 }
 
 function isWaiting({ open, queue }: CursorSet): boolean {

@@ -1,10 +1,12 @@
+import { offsetAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { OfferedStream } from "../outcomes.ts";
 import { streamOf } from "../parking/scans.ts";
 import type { Row } from "../parking/table.ts";
-import type { Stream } from "../stream.ts";
+import { pendingOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { type CursorSet, offered, prefixIn } from "./cursor_set.ts";
+import { firstNeededBy } from "./cursor_table.ts";
 import { countMessages, type MessageCounts } from "./message_counts.ts";
 import type { Queue } from "./queue.ts";
 
@@ -135,6 +137,32 @@ export interface PendingEvents {
   readonly claimed?: number | undefined;
   /** Group time since which at least one stream has been failing without a break, if known. */
   readonly failingMs?: number | undefined;
+  /** Absent if no pending snapshot waits for the subscription. */
+  readonly heldUp?: HeldUpSnapshots | undefined;
+}
+
+/** The streams of a group whose pending snapshots wait for one subscription. */
+export interface HeldUpSnapshots {
+  streams: number;
+  /** Up to {@linkcode HELD_UP_NAMED_MAX} of them, each with the offset of its newest snapshot. */
+  named: readonly { readonly key: StreamKey; readonly offset: number }[];
+}
+
+/** How many of the snapshots that a subscription holds up are named. The others are only counted. */
+export const HELD_UP_NAMED_MAX = 10;
+
+function heldUpSnapshots(state: GroupData, nowMs: number): Map<CursorSet, HeldUpSnapshots> {
+  const found = new Map<CursorSet, HeldUpSnapshots>();
+  for (const stream of state.withPending) {
+    const position = pendingOf(stream).at(-1)?.offset ?? 0, { key, gaps } = stream;
+    for (const cursorSet of state.cursorSets.of(stream)) {
+      if (firstNeededBy(cursorSet, stream, nowMs) >= position) continue;
+      const heldUp = found.getOrInsert(cursorSet, { streams: 0, named: [] });
+      if (++heldUp.streams > HELD_UP_NAMED_MAX) continue;
+      heldUp.named = [...heldUp.named, { key, offset: offsetAt(gaps, position) }];
+    }
+  }
+  return found;
 }
 
 function failuresIn(
@@ -148,15 +176,19 @@ function failuresIn(
   return { failing, givenUp, error: last, failingMs: failing > 0 ? failingMs : undefined };
 }
 
-/** Returns the subscriptions that have new events, or events that they have stopped retrying. */
+/**
+ * Returns the subscriptions that have new events or events that they have stopped retrying, or that
+ * hold up a snapshot.
+ */
 export function pendingIn(state: GroupData, nowMs: number): PendingEvents[] {
-  const found: PendingEvents[] = [];
+  const found: PendingEvents[] = [], snapshots = heldUpSnapshots(state, nowMs);
   for (const cursorSet of state.cursorSets.all()) {
     const { id, open: streams, waitsSinceMs = nowMs, queue } = cursorSet;
-    if (streams === 0 && !queue?.givenUp && !queue?.retries.size) continue;
+    const heldUp = snapshots.get(cursorSet);
+    if (streams === 0 && !queue?.givenUp && !queue?.retries.size && !heldUp) continue;
     const waitedMs = Math.max(0, nowMs - waitsSinceMs);
     const counts = countIfPossible(state, cursorSet);
-    found.push({ id, streams, waitedMs, ...counts, ...failuresIn(queue) });
+    found.push({ id, streams, waitedMs, ...counts, ...failuresIn(queue), heldUp });
   }
   return found;
 }

@@ -70,6 +70,32 @@ Deno.test("subscriptions lists all subscriptions, without control characters of 
   assert.equal((await run(planes, "subscriptions", "stop")).code, 1);
 });
 
+Deno.test("subscriptions names the subscriptions that hold up pending snapshots", async () => {
+  await using server = await start({ env: SMALL, memory: true, args: ["--core-count", "1"] });
+  const ursula = new Ursula(server.url);
+  await ursula.subscription("stopped").create({ pattern: "boards/*" });
+  let offset = "";
+  for (const name of "abcdefghijkl") {
+    const stream = ursula.stream(`boards/${name}`);
+    await stream.create();
+    ({ offset } = await stream.append(1));
+    await stream.publishSnapshot([1], offset);
+  }
+  // It only needs the message after the snapshot.
+  await ursula.subscription("late").create({ pattern: "boards/*" });
+  await ursula.stream("boards/a").append(2);
+  const stdin = JSON.stringify({
+    nodes: [{ id: 1, http_url: server.url, admin_url: server.adminUrl }],
+  });
+  const { stdout } = await ctl(["subscriptions", "--config", "-"], { stdin });
+  assert.deepEqual(stdout.split("\n").filter((line) => line.includes("holds up")), [
+    ...[..."abcdefghij"].map((name) =>
+      `stopped holds up the pending snapshot of /boards/${name} at offset ${offset}`
+    ),
+    "stopped holds up the pending snapshots of 2 more streams",
+  ]);
+});
+
 Deno.test("subscriptions failed prints the events that were given up, and why", async () => {
   await using server = await start({ env: SMALL, memory: true, args: ["--core-count", "1"] });
   const ursula = new Ursula(server.url);

@@ -114,6 +114,18 @@ export const SUBSCRIPTION_STATUS = named(
     ...LOST,
     streams_failing: optional(integer("Streams whose next event fails.")),
     given_up: optional(integer("Events that were moved to the dead-letter queue.")),
+    snapshots_pending: optional(
+      integer(
+        "Streams with a pending snapshot that waits for this subscription, if there are any.",
+      ),
+    ),
+    pending_snapshots: optional(list(
+      object({
+        stream: text("The name of the stream, with its bucket."),
+        offset: about(OFFSET, "The offset of its newest pending snapshot."),
+      }),
+      "Up to ten of those streams.",
+    )),
   }),
 );
 
