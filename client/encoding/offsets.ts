@@ -9,7 +9,7 @@
  * compile time, and never matches the type `string`.
  */
 export type Misspelled<F extends string> = F extends
-  "beginning" | "start" | "now" | "state" | `${number}` ? never
+  "beginning" | "start" | "now" | "state" | "checkpoint" | `${number}` ? never
   : Record<never, never> extends Record<F, F> ? never
   : F;
 

@@ -6,7 +6,7 @@
 
 /** Messages that arrived together. */
 export interface Batch<T = unknown, S = unknown> {
-  /** A snapshot that replaces everything before these messages. */
+  /** A snapshot, checkpoint or fold state that stands for everything before these messages. */
   readonly snapshot?: { readonly state: S } | undefined;
   /** JSON messages. For other streams, a `Uint8Array` with one or more complete messages. */
   readonly messages: readonly T[];
@@ -28,7 +28,8 @@ export interface Batch<T = unknown, S = unknown> {
   readonly truncatedOffset?: string | undefined;
   /**
    * True if retention has deleted messages between your last position and these, before you could
-   * read them. A snapshot that replaces messages doesn't count as a gap.
+   * read them. A snapshot that replaces messages doesn't count as a gap. With `onSnapshot` or
+   * `from: "checkpoint"`, also true if the first messages are deleted and no state stands for them.
    */
   readonly skipped?: boolean | undefined;
   /** Whether the end of the stream was reached. */

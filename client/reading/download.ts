@@ -1,5 +1,5 @@
 /**
- * Downloads a snapshot. After a break, asks only for the bytes that are still missing.
+ * Downloads a snapshot or a checkpoint. After a break, asks only for the bytes that are still missing.
  *
  * @module
  */

@@ -20,7 +20,14 @@ import { StreamCursor } from "./cursor.ts";
 import { locate } from "./locate.ts";
 import { type Feed, follow, type NextStep } from "./loop.ts";
 import { ReadSession, type WaitOptions } from "./session.ts";
-import { readBootstrap, readState, type State } from "./snapshots.ts";
+import {
+  isAfterStart,
+  type Loaded,
+  readBootstrap,
+  readCheckpoint,
+  readState,
+  type State,
+} from "./snapshots.ts";
 
 /** Options of `Stream.open()`. */
 export interface OpenOptions<S = unknown> extends WaitOptions {
@@ -30,6 +37,7 @@ export interface OpenOptions<S = unknown> extends WaitOptions {
    * - `beginning`: the first message; `-1` and `start` mean the same
    * - `now`: the end
    * - `state`: the state of a fold, which is passed to `onSnapshot`
+   * - `checkpoint`: the checkpoint, which is passed to `onSnapshot`; without one, the beginning
    * - an offset, such as that of an earlier {@linkcode Batch}
    *
    * @default "beginning"
@@ -67,7 +75,8 @@ export interface OpenOptions<S = unknown> extends WaitOptions {
   readonly onSnapshot?: ((state: S) => unknown) | undefined;
   /**
    * Called if retention has deleted the next messages. After this function returns, the loop
-   * continues with those that are left.
+   * continues with those that are left. A reader with `onSnapshot` or `from: "checkpoint"` also
+   * needs it if retention has deleted the beginning, because its state would lack those messages.
    */
   readonly onGap?: (() => unknown) | undefined;
 }
@@ -130,6 +139,8 @@ class StreamFeed<S> implements Feed<Batch> {
   readonly #options: OpenOptions<S>;
   readonly #follower: SharedReader;
   readonly #cursor: StreamCursor;
+  /** Whether the reader needs all messages since the first, or a state that stands for them. */
+  readonly #buildsState: boolean;
   /** A reader `needs-snapshot` at its start if it expects one, and whenever its offset is gone. */
   #phase: "needs-snapshot" | "catching-up" | "up-to-date";
   /** Whether the next batch has to report a gap. */
@@ -137,15 +148,16 @@ class StreamFeed<S> implements Feed<Batch> {
 
   constructor(session: ReadSession, stream: StreamRef, options: OpenOptions<S>) {
     const { from = BEGINNING, incarnation, onSnapshot } = options;
-    const offset = offsetFor(from);
+    const offset = from === "checkpoint" ? BEGINNING : offsetFor(from);
     const since = sinceOf(options.since);
     this.#stream = stream;
     this.#options = options;
     this.#follower = sharedReaderOf(stream.connection, stream.name);
     const start = { offset, since, incarnation, follower: this.#follower };
     this.#cursor = new StreamCursor(session, stream.paths.flat, start);
-    const expectsSnapshot = from === "state" || (offset === BEGINNING && !since && onSnapshot);
-    this.#phase = expectsSnapshot ? "needs-snapshot" : "catching-up";
+    this.#buildsState = from === "state" || from === "checkpoint" ||
+      (offset === BEGINNING && !since && !!onSnapshot);
+    this.#phase = this.#buildsState ? "needs-snapshot" : "catching-up";
   }
 
   async *read(): AsyncGenerator<Batch, NextStep, void> {
@@ -180,7 +192,10 @@ class StreamFeed<S> implements Feed<Batch> {
   async #readMessages(): Promise<Batch> {
     const { maxBytes, times = false } = this.#options;
     const cursor = this.#cursor;
+    const needsStart = this.#buildsState && cursor.offset === BEGINNING;
     const segment = await cursor.next(this.#phase === "up-to-date", maxBytes);
+    // Retention may have cut the stream since its bootstrap.
+    if (needsStart && isAfterStart(segment.from)) this.#hasSkipped = true;
     const { messages, to: offset, upToDate, closed, reply } = segment;
     return {
       messages,
@@ -194,17 +209,24 @@ class StreamFeed<S> implements Feed<Batch> {
   }
 
   async #readSnapshot(): Promise<Batch> {
-    const { from, maxBytes } = this.#options;
     const cursor = this.#cursor;
-    const batch = from === "state"
-      ? batchWith(await readState(cursor, this.#stream, true))
-      // The messages in a bootstrap have no positions.
-      : await readBootstrap(cursor, this.#stream, this.#needsPositions ? 0 : maxBytes);
+    const { isCut = false, ...batch } = await this.#load();
     const isStale = batch.offset !== BEGINNING && parseInt(batch.offset) <= parseInt(cursor.offset);
     if (isStale) throw alteredResponseError();
-    this.#hasSkipped = !batch.snapshot && (this.#hasSkipped || cursor.offset !== BEGINNING);
+    const hasMissed = cursor.offset !== BEGINNING || (isCut && this.#buildsState);
+    this.#hasSkipped = !batch.snapshot && (this.#hasSkipped || hasMissed);
     cursor.offset = batch.offset;
     return batch;
+  }
+
+  async #load(): Promise<Loaded> {
+    const { from, maxBytes } = this.#options;
+    const cursor = this.#cursor, stream = this.#stream;
+    if (from === "state") return batchWith(await readState(cursor, stream, true));
+    const wantsCheckpoint = from === "checkpoint" && cursor.offset === BEGINNING;
+    const checkpoint = wantsCheckpoint ? await readCheckpoint(cursor, stream) : undefined;
+    // The messages in a bootstrap have no positions.
+    return checkpoint ?? await readBootstrap(cursor, stream, this.#needsPositions ? 0 : maxBytes);
   }
 }
 

@@ -1,5 +1,6 @@
 /**
- * Reads what can replace the first messages of a stream: its snapshot, or the state of its fold.
+ * Reads what can stand for the first messages of a stream: its snapshot, its checkpoint, or the
+ * state of its fold.
  *
  * @module
  */
@@ -26,6 +27,12 @@ export interface State<S = unknown> {
   readonly error: string | undefined;
   /** The stream's incarnation, which changes if the stream is deleted and recreated. */
   readonly incarnation: string | undefined;
+}
+
+/** The first batch of a reader that starts with a state, if there is one. */
+export interface Loaded extends Batch {
+  /** Whether the stream's first messages are deleted. */
+  readonly isCut?: boolean;
 }
 
 /** Maximum size of the messages from a bootstrap. All others come from normal reads. */
@@ -60,12 +67,30 @@ export function readState(
   });
 }
 
+/** Reads the checkpoint. Returns undefined if there is none, or if it is deleted meanwhile. */
+export async function readCheckpoint(
+  cursor: StreamCursor,
+  { paths, mode }: StreamRef,
+): Promise<Batch | undefined> {
+  const path = findPathBelow(paths, "checkpoint");
+  // By status, because a server of 0.12.0 has no such route, and answers with another code.
+  const reply = path && await ignoreErrors([404], download(cursor, path));
+  if (!reply) return undefined;
+  const rest = reply.has("stream-up-to-date") ? upTo(reply, []) : noneAt(reply.offset);
+  return { snapshot: { state: stateIn(reply, mode) }, incarnation: cursor.incarnation, ...rest };
+}
+
+/** Whether an offset is after the first message. After a recovery, the start may not be at 0. */
+export function isAfterStart(offset: string): boolean {
+  return parseInt(offset) % RECOVERY_GAP_MIN > 0;
+}
+
 /** Reads the snapshot, if there is one, and the messages after it if they fit into `maxBytes`. */
 export async function readBootstrap(
   cursor: StreamCursor,
   stream: StreamRef,
   maxBytes: number = BOOTSTRAP_BYTES_MAX,
-): Promise<Batch> {
+): Promise<Loaded> {
   const path = findPathBelow(stream.paths, "bootstrap");
   const load = { cursor, stream, maxBytes: Math.min(maxBytes, BOOTSTRAP_BYTES_MAX) };
   let limit: number | undefined = Math.min(Math.max(maxBytes, INLINE_BYTES_MIN), INLINE_BYTES_MAX);
@@ -150,7 +175,7 @@ function readInline(load: Load, path: string, limit: number | undefined): Promis
 }
 
 /** Fetches what the first response lacks. Returns undefined if that doesn't exist any more. */
-async function complete(load: Load, start: Start): Promise<Batch | undefined> {
+async function complete(load: Load, start: Start): Promise<Loaded | undefined> {
   const { cursor, stream: { paths, mode } } = load;
   const { reply, snapshotOffset, isOmitted } = start;
   const hasSnapshot = snapshotOffset !== BEGINNING;
@@ -169,7 +194,8 @@ async function complete(load: Load, start: Start): Promise<Batch | undefined> {
   // From the beginning, a reader would get the rows of a compacted stream instead of its messages.
   const offset = hasSnapshot || cursor.offset !== BEGINNING ? from : BEGINNING;
   const snapshot = body && { state: stateIn(body, mode) };
-  return { snapshot, incarnation: cursor.incarnation, ...rest ?? noneAt(offset) };
+  const isCut = isAfterStart(earliest);
+  return { snapshot, isCut, incarnation: cursor.incarnation, ...rest ?? noneAt(offset) };
 }
 
 /** Reads the messages that a bootstrap has omitted. Returns undefined if the first ones are gone. */
@@ -200,9 +226,8 @@ function bytesAfter(offset: string, bootstrap: Reply): number {
   return (parseInt(bootstrap.offset) - parseInt(offset)) % RECOVERY_GAP_MIN;
 }
 
-function upTo(bootstrap: Reply, messages: unknown[]): Rest {
-  const closed = bootstrap.has("stream-closed");
-  return { messages, offset: bootstrap.offset, upToDate: true, closed };
+function upTo(reply: Reply, messages: unknown[]): Rest {
+  return { messages, offset: reply.offset, upToDate: true, closed: reply.has("stream-closed") };
 }
 
 function noneAt(offset: string): Rest {

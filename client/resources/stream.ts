@@ -83,11 +83,11 @@ export interface StreamOptions {
   readonly acceptsToken?: ((token: string | undefined) => boolean) | undefined;
 }
 
-/** Options of `Stream.publishSnapshot()`. */
+/** Options of `Stream.publishSnapshot()` and `Stream.saveCheckpoint()`. */
 export interface SnapshotOptions extends RequestOptions {
   /**
-   * The `incarnation` of the batch with this offset. It keeps a late snapshot from replacing the
-   * messages of a stream that was deleted and recreated.
+   * The `incarnation` of the batch with this offset. It keeps a late state out of a stream that was
+   * deleted and recreated.
    */
   readonly incarnation?: string | undefined;
 }
@@ -178,7 +178,7 @@ export class Stream<T = unknown, S = unknown> {
    */
   open<F extends string>(
     options: OpenOptions<S> & { readonly from: F & Misspelled<F> },
-  ): { readonly error: "from must be beginning, now, state or an offset" };
+  ): { readonly error: "from must be beginning, now, state, checkpoint or an offset" };
   /** Reads all messages, then waits for new ones. Sends no request before you iterate. */
   open(options?: OpenOptions<S>): Reader<T, S>;
   open(options: OpenOptions<S> = {}): unknown {
@@ -199,6 +199,9 @@ export class Stream<T = unknown, S = unknown> {
    *
    * In a JSON stream, each value is a message. In other streams, a message contains everything that
    * arrived during the previous request.
+   *
+   * A source isn't atomic, even with `ifMatch`: after a failure, its first messages stay stored. For
+   * all or nothing, use {@linkcode appendBatch} with `ifMatch`.
    *
    * To stop the source when somebody closes the stream, pass a function and use its `signal`.
    *
@@ -255,17 +258,18 @@ export class Stream<T = unknown, S = unknown> {
   /**
    * Appends many messages at once, and returns the result of each.
    *
-   * Unlike {@linkcode append}, this doesn't retry a request whose outcome is unknown. Such a request
-   * is never stored after this object's next append or batch.
+   * With `ifMatch` or `seq`, the batch is atomic: one request stores all messages or none, exactly
+   * once. They must be JSON, and fit into the server's size limit together.
    *
-   * @throws {UrsulaError} if at least one message was not stored. The error has `results` for all
-   * messages.
+   * Without a condition, this doesn't retry a request whose outcome is unknown. Such a request is
+   * never stored after this object's next append or batch.
+   *
+   * @throws {TypeError} for bytes with a condition
+   * @throws {UrsulaError} if at least one message was not stored. Without a condition, the error has
+   * `results` for all messages.
    */
-  appendBatch(
-    messages: readonly Message<T>[],
-    { signal }: RequestOptions = {},
-  ): Promise<Appended[]> {
-    return this.#queue().appendBatch(messages, signal);
+  appendBatch(messages: readonly Message<T>[], options: AppendOptions = {}): Promise<Appended[]> {
+    return this.#queue().appendBatch(messages, options);
   }
 
   /**
@@ -294,27 +298,54 @@ export class Stream<T = unknown, S = unknown> {
 
   /**
    * Replaces all messages before an offset with the state that results from them. New readers start
-   * there, as soon as subscriptions have processed those messages.
+   * there, as soon as subscriptions have processed those messages. This deletes them for good; to
+   * keep them, use {@linkcode saveCheckpoint}.
    *
    * @param offset the offset of the last {@linkcode Batch} in the state
    * @returns true once it is stored; false if somebody else has published a snapshot at this offset
    * or later
    * @throws {UrsulaError} `incarnation_mismatch` if the stream doesn't have the given `incarnation`
    */
-  async publishSnapshot(
+  publishSnapshot(state: S, offset: string, options: SnapshotOptions = {}): Promise<boolean> {
+    return this.#putState("snapshot", state, offset, options);
+  }
+
+  /**
+   * Stores the state at an offset for readers that open the stream `from: "checkpoint"`. Deletes no
+   * messages, and replaces a checkpoint at the same or an earlier offset.
+   *
+   * @param offset the offset of the last {@linkcode Batch} in the state
+   * @returns true once it is stored; false if the stream has a later checkpoint or snapshot
+   * @throws {UrsulaError} `history_limited` if the stream has retention, or has lost messages to it
+   * @throws {UrsulaError} `incarnation_mismatch` if the stream doesn't have the given `incarnation`
+   */
+  saveCheckpoint(state: S, offset: string, options: SnapshotOptions = {}): Promise<boolean> {
+    return this.#putState("checkpoint", state, offset, options);
+  }
+
+  /**
+   * Deletes the checkpoint, and no messages. Returns false if there was none, which can also be the
+   * result of a retry.
+   */
+  async deleteCheckpoint(options?: RequestOptions): Promise<boolean> {
+    return await this.#ref.connection.remove(pathBelow(this.#ref.paths, "checkpoint"), options);
+  }
+
+  async #putState(
+    resource: "snapshot" | "checkpoint",
     state: S,
     offset: string,
-    { incarnation, signal }: SnapshotOptions = {},
+    { incarnation, signal }: SnapshotOptions,
   ): Promise<boolean> {
     const isBytes = state instanceof Uint8Array;
-    const request = this.#ref.connection.send(pathBelow(this.#ref.paths, "snapshot", offset), {
+    const request = this.#ref.connection.send(pathBelow(this.#ref.paths, resource, offset), {
       method: "PUT",
       query: { incarnation },
       headers: { [CONTENT_TYPE]: isBytes ? BYTES_TYPE : JSON_TYPE },
       body: isBytes ? new Uint8Array(state) : toJson(state, this.json),
       signal,
     });
-    // With these errors, another snapshot was faster.
+    // With these errors, another state was faster.
     return await ignoreErrors(["snapshot_conflict", "offset_trimmed"], request) !== undefined;
   }
 

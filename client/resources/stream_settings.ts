@@ -48,6 +48,11 @@ export interface StreamInfo {
   readonly seq: string | undefined;
   /** The offset of the snapshot that replaces the first messages, if any. */
   readonly snapshotOffset: string | undefined;
+  /**
+   * The offset of a snapshot that waits until subscriptions have processed the messages before it,
+   * if any. Until then, readers get those messages, and they count for quotas.
+   */
+  readonly pendingSnapshotOffset?: string | undefined;
   /** The stream is deleted after this many seconds without a read or an append. */
   readonly ttlSeconds: number | undefined;
   /** The stream is deleted at this time. */
@@ -109,6 +114,7 @@ export function streamInfoOf(head: Reply): StreamInfo {
     closed: head.has("stream-closed"),
     seq: head.header("stream-seq"),
     snapshotOffset: head.header("stream-snapshot-offset"),
+    pendingSnapshotOffset: head.header("stream-pending-snapshot-offset"),
     ttlSeconds: Number(head.header("stream-ttl")) || undefined,
     maxAgeSeconds: Number(head.header("stream-max-age")) || undefined,
     maxBytes: Number(head.header("stream-max-bytes")) || undefined,

@@ -52,7 +52,7 @@ const UNAUTHORIZED = { code: "unauthorized", message: "the token is missing, inv
 const NO_TOKEN = "the token function has returned no token";
 
 /** Paths whose responses always have the end of the stream. */
-const STREAM_PATH = /^\/v1\/stream\/(?!__ds\/)|^\/[^/]+\/[^/]+\/(bootstrap|state)(\?|$)/;
+const STREAM_PATH = /^\/v1\/stream\/(?!__ds\/)|^\/[^/]+\/[^/]+\/(bootstrap|checkpoint|state)(\?|$)/;
 
 /**
  * Reads the response of a settled attempt.

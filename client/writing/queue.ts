@@ -35,7 +35,13 @@ import { authorOf, knownOf } from "./known.ts";
 import { Producer } from "./producer.ts";
 import { type DeliveryOptions, isScheduled, schedule } from "./scheduled.ts";
 import { sendSource } from "./source.ts";
-import { type AppendOutcome, type SizeLimits, Transfer, type WriteTarget } from "./transfer.ts";
+import {
+  type AppendOptions,
+  type AppendOutcome,
+  type SizeLimits,
+  Transfer,
+  type WriteTarget,
+} from "./transfer.ts";
 
 /** Maximum length of messages that are combined in one request, in characters or bytes. */
 const COMBINED_LENGTH_MAX = 1024 * 1024;
@@ -154,15 +160,23 @@ export class WriteQueue {
   /** See `Stream.appendBatch()`. With the producer of `append()`, each fences the other. */
   async appendBatch(
     messages: readonly unknown[],
-    signal: AbortSignal | undefined,
+    { signal, ifMatch, seq }: AppendOptions,
   ): Promise<Appended[]> {
     const copies = messages.map(copyIfMutable);
     return await this.run(signal, async (author) => {
       const contentType = await this.#type.find({ signal, author });
-      return sendBatch(
-        { stream: this.#target, producer: this.#producer, contentType, signal, author },
-        copies,
-      );
+      const target = this.#target, producer = this.#producer;
+      const common = { producer, contentType, signal, author };
+      if ((ifMatch ?? seq) === undefined) return sendBatch({ ...common, stream: target }, copies);
+      const bodies = copies.map((copy) => encode(copy, isJson(contentType), target.mode));
+      const transfer = new Transfer({ ...common, target, limits: this.#limits, ifMatch, seq });
+      try {
+        return await transfer.sendAtomically(bodies);
+      } catch (error) {
+        throw unwrapTokenError(error);
+      } finally {
+        producer.finish();
+      }
     });
   }
 
