@@ -41,6 +41,37 @@ async def test_each_value_is_one_message(ursula: AsyncUrsula, bucket: str) -> No
     assert (await stream.last(len(values))).offsets == offsets
 
 
+async def test_a_batch_is_one_conditional_request(url: str, bucket: str) -> None:
+    async with AsyncUrsula(url, transport=(proxy := Proxy())) as ursula:
+        stream = ursula.stream(f"{bucket}/a")
+        await stream.create()
+        start = await stream.append("first")
+        events: list[object] = [[1, 2], [], "x" * 2_000_000, *range(1000)]
+        end = await stream.append_batch(iter(events), if_match=start)
+        assert proxy.count("POST") == 2
+        with pytest.raises(OffsetMismatchError) as stale:
+            await stream.append_batch([1, 2], if_match=start)
+        assert (stale.value.offset, stale.value.maybe_applied) == (end, False)
+        ends = await asyncio.gather(stream.append_batch([Point(1), 2]), stream.append(3))
+        assert await content(stream) == ["first", *events, {"x": 1}, 2, 3]
+        assert (await stream.last(1)).start == ends[0]
+
+
+async def test_a_refused_batch_stores_nothing(ursula: AsyncUrsula, bucket: str) -> None:
+    stream = ursula.stream(f"{bucket}/a")
+    await stream.create()
+    for wrong in ("text", {"a": 1}, [1, b"bytes"], [1, object()], [1, float("nan")], []):
+        with pytest.raises((TypeError, ValueError)):
+            await stream.append_batch(wrong)
+    text = ursula.stream(f"{bucket}/text", content_type="text/plain")
+    await text.create()
+    with pytest.raises(TypeError, match="only JSON"):
+        await text.append_batch(["a", "b"])
+    with pytest.raises(UrsulaError, match="content_type_mismatch"):
+        await ursula.stream(text.name).append_batch(["a", "b"])
+    assert await content(stream) == await content(text) == []
+
+
 async def test_waiting_appends_share_requests_and_keep_their_order(url: str, bucket: str) -> None:
     async with AsyncUrsula(url, transport=(proxy := Proxy())) as ursula:
         await ursula.stream(f"{bucket}/a", content_type="text/plain").create()

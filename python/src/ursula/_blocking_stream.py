@@ -7,7 +7,7 @@ from typing import Any, Unpack
 
 from ._bridge import Wrapper, blocking, enter, iterate, wait_for
 from ._caller import Caller
-from ._content import Message
+from ._content import JSON_TYPE, Message
 from ._iterators import ReadIterator
 from ._later import Scheduled, Waiting
 from ._reader import Batch, Page
@@ -95,6 +95,14 @@ class Stream[T](Wrapper[AsyncStream[T]]):
         return wait_for(
             self._inner.append(_encoded(message, self.by_alias), if_match=if_match, seq=seq)
         )
+
+    def append_batch(
+        self, messages: Iterable[T], *, if_match: str | None = None, seq: str | None = None
+    ) -> str:
+        """Stores all JSON messages in a row, or none of them. See `AsyncStream`."""
+        # Generators and serializers can block, so they run before the scheduler's lock is taken.
+        batch = self._inner._joined(messages)
+        return wait_for(self._inner._append(batch, JSON_TYPE, if_match, seq))
 
     def extend(self, source: Iterable[T]) -> str:
         """Appends the messages of a source as they come. See `AsyncStream`."""

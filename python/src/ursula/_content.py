@@ -4,7 +4,7 @@ import dataclasses
 import functools
 import json
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -115,6 +115,17 @@ class Message:
     @staticmethod
     def of(value: object, by_alias: bool | None) -> Message:
         return value if isinstance(value, Message) else Message(value, by_alias)
+
+    @staticmethod
+    def joined(values: Iterable[object], by_alias: bool | None) -> Message:
+        """Returns several JSON messages as one, which no producer splits between requests."""
+        bodies = [Message.of(value, by_alias).encode(JSON_TYPE) for value in values]
+        if not bodies:
+            raise ValueError("a batch needs at least one message")
+        batch = Message(None, None)
+        batch._json = b",".join(bodies)
+        batch.size = len(batch._json)
+        return batch
 
     def encode(self, content_type: str) -> bytes:
         if is_json(content_type):

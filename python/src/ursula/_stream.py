@@ -8,7 +8,7 @@ from typing import Any, TypedDict, Unpack
 
 from ._cancellation import deleting
 from ._connection import Connection, Fields
-from ._content import BYTES_TYPE, JSON_TYPE, Message, to_json, to_since, to_time, whole_seconds
+from ._content import BYTES_TYPE, JSON_TYPE, Message, is_json, to_json, to_since, to_time, whole_seconds
 from ._errors import GONE, UrsulaError, altered, closed, ignoring
 from ._http import Response
 from ._iterators import AsyncReadIterator, ReadBuffer
@@ -19,7 +19,7 @@ from ._reader import Batch, Page, Reader, Snapshot, check_complete
 from ._responses import json_of, offset_of
 from ._retention import MaxAge, MaxBytes, retention_headers
 from ._tasks import PerRuntime, notify
-from ._writer import AsyncWriter, running
+from ._writer import AsyncWriter, check_source, running
 
 
 class StreamSettings(TypedDict, total=False):
@@ -145,15 +145,28 @@ class AsyncStream[T]:
             UrsulaError: If `maybe_applied` is true, the message may or may not be stored, as after
                 a cancellation. It is never stored after your next one.
         """
-        conditions = {"if-match": if_match, "stream-seq": seq}
-        headers = {name: value for name, value in conditions.items() if value is not None}
-        append = Append(Message.of(message, self.by_alias), self.content_type, headers)
-        return (await self._producer().store(append)).offset
+        kept = Message.of(message, self.by_alias)
+        return await self._append(kept, self.content_type, if_match, seq)
+
+    async def append_batch(
+        self, messages: Iterable[T], *, if_match: str | None = None, seq: str | None = None
+    ) -> str:
+        """Like `append()`, for several JSON messages: all are stored in a row, or none is.
+
+        They are one request, so together they must fit the server's limit for a body.
+
+        Raises:
+            TypeError: The messages are bytes, or the stream was opened with another content type.
+            ValueError: There are no messages.
+            UrsulaError: `content_type_mismatch` if the stream isn't JSON.
+        """
+        return await self._append(self._joined(messages), JSON_TYPE, if_match, seq)
 
     async def extend(self, source: AsyncIterable[T] | Iterable[T]) -> str:
         """Appends the messages of a source as they come, and returns the offset after them.
 
-        If the source fails, all that came before is stored, and its error is raised.
+        This isn't atomic: if the source fails, all that came before is stored, and its error is
+        raised.
 
         Raises:
             StreamClosedError: Somebody has closed the stream. The source is closed, too.
@@ -343,6 +356,19 @@ class AsyncStream[T]:
             lenient: If the fold has failed, return its last good state, not `fold_failed`.
         """
         return await self._reader({}).state(lenient=lenient)
+
+    def _joined(self, messages: Iterable[T]) -> Message:
+        if not is_json(self.content_type or JSON_TYPE):
+            raise TypeError("only JSON messages can be stored all or nothing: use extend()")
+        check_source(messages)
+        return Message.joined(messages, self.by_alias)
+
+    async def _append(
+        self, message: Message, content_type: str | None, if_match: str | None, seq: str | None
+    ) -> str:
+        conditions = {"if-match": if_match, "stream-seq": seq}
+        headers = {name: value for name, value in conditions.items() if value is not None}
+        return (await self._producer().store(Append(message, content_type, headers))).offset
 
     def _producer(self) -> Producer:
         return self._producers.get().of(self._paths)

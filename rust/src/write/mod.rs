@@ -13,9 +13,9 @@ use batch::{Batch, Options};
 use futures::future::BoxFuture;
 pub(crate) use producer::{Producer, Producers};
 
-use crate::{DurableStream, Encode, Format, Position, Result};
+use crate::{DurableStream, Encode, Error, Format, Json, JsonStream, Position, Result};
 
-/// What must hold for [`DurableStream::append_if`] to store its message.
+/// What must hold for [`DurableStream::append_if`] or [`JsonStream::append_batch_if`] to succeed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Condition {
@@ -82,5 +82,31 @@ impl<F: Format> DurableStream<F> {
         Box::pin(async move {
             producer.write(Batch { messages: vec![message?], options, ..Batch::default() }).await
         })
+    }
+}
+
+impl<T> JsonStream<T> {
+    /// Like [`append_if`](Self::append_if), for several messages: all are stored in a row, or none
+    /// is. Returns the position after the last one.
+    ///
+    /// # Errors
+    ///
+    /// `invalid_input` without any message. The messages are one request, so together they must fit
+    /// the server's limit for a body.
+    pub fn append_batch_if<M>(
+        &self,
+        messages: impl IntoIterator<Item = M>,
+        condition: Condition,
+    ) -> BoxFuture<'static, Result<Position>>
+    where
+        Json<T>: Encode<M>,
+    {
+        let encoded: Result<Vec<_>> = messages.into_iter().map(Json::<T>::encode).collect();
+        // As one message of the queue, they are never split between requests.
+        let joined = encoded.and_then(|messages| match messages.is_empty() {
+            true => Err(Error::invalid("a batch needs at least one message")),
+            false => Ok(messages.join(&b',')),
+        });
+        self.append_encoded(joined, Some(condition))
     }
 }

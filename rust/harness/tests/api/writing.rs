@@ -38,6 +38,30 @@ async fn combined_appends_return_the_positions_of_readers() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_conditional_batch_is_stored_whole_or_not_at_all() -> Result<()> {
+    let stream = created::<Vec<u32>>().await;
+    let start = Condition::EndsAt(stream.append(vec![]).await?);
+    let events: Vec<_> = (0..20_000).map(|n| vec![n; 8]).collect();
+    let end = stream.append_batch_if(&events, start.clone()).await?;
+    let stale = stream.append_batch_if(&events, start).await.unwrap_err();
+    assert_eq!((stale.code(), stale.position()), ("offset_mismatch", Some(&end)));
+    let empty = stream.append_batch_if(&events[..0], Condition::EndsAt(end));
+    assert_eq!(code(empty.await), "invalid_input");
+    assert_eq!(content(&stream).await[1..], events);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_batch_that_is_too_large_is_not_split() -> Result<()> {
+    let mut responses = [refusal(413, 0, "payload_too_large")].into_iter();
+    let client = mock(move |_| responses.next().unwrap_or(response(200, 4, &[], ""))).await;
+    let stream = client.build()?.json::<u32>("a/b")?;
+    let batch = stream.append_batch_if([1, 2], Condition::Seq("1".into()));
+    assert_eq!(code(batch.await), "payload_too_large");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_refused_message_fails_no_other_caller() -> Result<()> {
     let stream = client().bytes(unique())?;
     stream.create().await?;
