@@ -57,6 +57,24 @@ async def test_a_batch_is_one_conditional_request(url: str, bucket: str) -> None
         assert (await stream.last(1)).start == ends[0]
 
 
+@pytest.mark.parametrize("method", ["append", "append_batch"])
+async def test_a_retried_conditional_append_returns_its_own_end(
+    url: str, ursula: AsyncUrsula, bucket: str, method: str
+) -> None:
+    rival = ursula.stream(f"{bucket}/a")
+    await rival.create()
+    start = await rival.append("first")
+
+    async def repeat(request: httpx.Request, forward: Forward) -> httpx.Response:
+        await forward(request)
+        await rival.append("rival")
+        return await forward(request)
+
+    async with AsyncUrsula(url, transport=Proxy(repeat)) as client:
+        end = await getattr(client.stream(rival.name), method)(["é", 2], if_match=start)
+    assert [message async for message in rival.read(start=end, live=False)] == ["rival"]
+
+
 async def test_a_refused_batch_stores_nothing(ursula: AsyncUrsula, bucket: str) -> None:
     stream = ursula.stream(f"{bucket}/a")
     await stream.create()

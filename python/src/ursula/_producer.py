@@ -17,6 +17,7 @@ from ._errors import GONE, UnreachableError, UrsulaError, ignoring, truncated, u
 from ._http import Response
 from ._jwt import is_other_user
 from ._paths import Paths
+from ._reader import RECOVERY_STEP
 from ._responses import offset_of
 from ._scheduler import holders
 from ._tasks import (
@@ -310,13 +311,18 @@ class Producer:
         if first.series:
             first.series.incarnation = response.headers.get("stream-incarnation")
         end = int(offset_of(response))
+        # The server stores a comma after each JSON message.
+        sizes = [len(one) + is_json(content_type) for one in bodies]
+        # A repetition gets the stream's end, and others may have appended since.
+        is_exact = response.status_code == 200
+        start = str(first.headers.get("if-match")).strip('"')
+        if not is_exact and start.isdecimal():
+            # As the next `if_match`, that end would pass over their messages.
+            end -= max(0, end - int(start) - sum(sizes)) % RECOVERY_STEP
         results = []
-        for one in reversed(bodies):
+        for size in reversed(sizes):
             results.append(Stored(to_offset(end), response))
-            # Otherwise, the request was a repetition, and others may have appended since.
-            if response.status_code == 200:
-                # The server stores a comma after each JSON message.
-                end -= len(one) + is_json(content_type)
+            end -= size * is_exact
         return results[::-1]
 
     async def _post(self, path: str, headers: Fields, body: bytes, first: Append) -> Response:
