@@ -41,6 +41,7 @@ FEATURES = [
     "listings",
     "multi-writes",
     "scheduled messages",
+    "state readers",
     "timed waits",
     "workers",
 ]
@@ -233,6 +234,9 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
                     command["message"], if_match=command.get("ifMatch"), seq=command.get("seq")
                 )
             )
+        case "appendAtomically":
+            messages = command["messages"]
+            return await done(stream.append_batch(messages, if_match=command["ifMatch"]))
         case "storeNumber":
             value = {"order": {"total": [1, float(command["number"])]}}
             if "offset" in command:
@@ -253,10 +257,14 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
             builtin = command.get("builtin", "json-merge-patch")
             replace, discard = command.get("replace", False), command.get("discardState", False)
             await done(stream.set_fold(builtin, replace=replace, discard_state=discard))
-        case "publishSnapshot":
+        case "publishSnapshot" | "saveCheckpoint" as op:
+            put = stream.publish_snapshot if op == "publishSnapshot" else stream.save_checkpoint
             state, offset = command["state"], command["offset"]
-            incarnation = command.get("incarnation")
-            return await done(stream.publish_snapshot(state, offset, incarnation=incarnation))
+            return await done(put(state, offset, incarnation=command.get("incarnation")))
+        case "deleteCheckpoint":
+            return await done(stream.delete_checkpoint())
+        case "pendingSnapshot":
+            return (await done(stream.info())).pending_snapshot_offset
         case "schedule":
             await done(stream.schedule(command["message"], timedelta(hours=1), key=command["key"]))
         case "waiting":
@@ -274,7 +282,11 @@ async def loop(stream: AsyncStream[Any], settings: Json, call: Call) -> None:
         call.write(event={"batch": batch})
 
     on_gap = (lambda: emit([], skipped=True)) if settings.get("onGap") else None
-    emit(await collect(stream.read(start=settings.get("from"), live=False, on_gap=on_gap)))
+    on_snapshot = (lambda _: None) if settings.get("snapshots") else None
+    start = settings.get("from")
+    emit(
+        await collect(stream.read(start=start, live=False, on_snapshot=on_snapshot, on_gap=on_gap))
+    )
 
 
 async def read(stream: AsyncStream[Any], settings: Json, call: Call) -> None:

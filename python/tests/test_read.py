@@ -107,6 +107,38 @@ async def test_a_reader_is_told_of_messages_that_were_too_old(
     with pytest.raises(UrsulaError, match=f"messages_skipped: .*{stream.name} .*on_gap"):
         await anext(stream.read(start=start))
     assert await anext(stream.read(since=timedelta(hours=1))) == rows[2]
+    # The rows are the whole state.
+    assert len([row async for row in stream.read(on_snapshot=print, live=False)]) == len(rows)
+
+
+@pytest.mark.parametrize("content_type", ["application/json", "text/plain"])
+async def test_only_a_reader_of_a_state_is_told_of_a_cut_beginning(
+    ursula: AsyncUrsula, bucket: str, content_type: str
+) -> None:
+    stream = ursula.stream(f"{bucket}/a", content_type=content_type)
+    await stream.create()
+    seen: list[object] = []
+    assert [one async for one in stream.read(on_snapshot=seen.append, live=False)] == []
+    await stream.publish_snapshot("state", await stream.append("replaced"))
+    await stream.extend(["deleted", "left"])
+    await stream.retain(max_bytes=1)
+
+    async def is_trimmed() -> bool:
+        return len((await stream.last(2)).messages) == 1
+
+    async def load(**options: Any) -> list[object]:
+        return [one async for one in stream.read(live=False, **options)]
+
+    await eventually(is_trimmed)
+    left = await load()
+    assert left in (["left"], [b"left"])
+    assert await load(on_snapshot=seen.append, since=timedelta(hours=1)) == left
+    assert await load(on_snapshot=seen.append, start="now") == []
+    for start in (None, "checkpoint"):
+        with pytest.raises(UrsulaError, match="messages_skipped"):
+            await load(on_snapshot=seen.append, start=start)
+    assert await load(on_snapshot=seen.append, on_gap=lambda: seen.append("gap")) == left
+    assert seen == ["gap"]
 
 
 async def test_a_reader_continues_after_the_state_of_a_fold(

@@ -1,4 +1,4 @@
-//! Catches up without reading all history: snapshots and the newest messages.
+//! Catches up without reading all history: snapshots, checkpoints and the newest messages.
 
 use bytes::Bytes;
 use reqwest::Method;
@@ -67,7 +67,7 @@ impl<F: Format> DurableStream<F> {
     where
         S: Serialize + ?Sized,
     {
-        self.put_snapshot(JSON_TYPE, to_json(state)?.into(), position).await
+        self.put_state(Resource::Snapshot, JSON_TYPE, to_json(state)?.into(), position).await
     }
 
     /// Like [`publish_snapshot`](Self::publish_snapshot), for a binary state.
@@ -76,14 +76,51 @@ impl<F: Format> DurableStream<F> {
         state: impl Into<Bytes>,
         position: &Position,
     ) -> Result<bool> {
-        self.put_snapshot(BYTES_TYPE, state.into(), position).await
+        self.put_state(Resource::Snapshot, BYTES_TYPE, state.into(), position).await
     }
 
-    async fn put_snapshot(&self, content_type: &str, data: Bytes, at: &Position) -> Result<bool> {
+    /// Caches a JSON state for readers that [start at the checkpoint](crate::Read::start_at_checkpoint).
+    /// The stream keeps its messages. Returns false if it has a later checkpoint or snapshot.
+    ///
+    /// # Errors
+    ///
+    /// `history_limited` if retention applies to the stream.
+    pub async fn save_checkpoint<S>(&self, state: &S, position: &Position) -> Result<bool>
+    where
+        S: Serialize + ?Sized,
+    {
+        self.put_state(Resource::CheckpointAt, JSON_TYPE, to_json(state)?.into(), position).await
+    }
+
+    /// Like [`save_checkpoint`](Self::save_checkpoint), for a binary state.
+    pub async fn save_checkpoint_bytes(
+        &self,
+        state: impl Into<Bytes>,
+        position: &Position,
+    ) -> Result<bool> {
+        self.put_state(Resource::CheckpointAt, BYTES_TYPE, state.into(), position).await
+    }
+
+    /// Deletes the checkpoint. Returns false if there was none, also after a retry.
+    pub async fn delete_checkpoint(&self) -> Result<bool> {
+        let request = self.remote.request_for(Method::DELETE, Resource::Checkpoint)?;
+        match self.remote.send(&request).await {
+            Err(error) if error.status() == Some(404) || error.is_gone() => Ok(false),
+            response => response.map(|_| true),
+        }
+    }
+
+    async fn put_state(
+        &self,
+        resource: fn(u64) -> Resource,
+        content_type: &str,
+        data: Bytes,
+        at: &Position,
+    ) -> Result<bool> {
         let Some(offset) = at.offset.filter(|_| at.skip == 0) else {
             return Err(Error::invalid("this position has no exact offset: use a later one"));
         };
-        let request = self.remote.request_for(Method::PUT, Resource::Snapshot(offset))?;
+        let request = self.remote.request_for(Method::PUT, resource(offset))?;
         let request = request.header("stream-incarnation", at.incarnation());
         match self.remote.send(&request.body(content_type, data)).await {
             Err(error) if matches!(error.code(), "snapshot_conflict" | "offset_trimmed") => {

@@ -44,6 +44,8 @@ pub struct StreamInfo {
     pub closed: bool,
     /// The value of the last [`Condition::Seq`](crate::Condition::Seq).
     pub seq: Option<String>,
+    /// The position of a snapshot that waits for a subscription. Readers don't get it yet.
+    pub pending_snapshot: Option<Position>,
     /// The stream is deleted after this time without a read or an append.
     pub ttl: Option<Duration>,
     /// The stream is deleted at this time.
@@ -82,11 +84,13 @@ impl<F: Format> DurableStream<F> {
             response => response?,
         };
         let expires_at = head.optional::<Timestamp>("stream-expires-at")?;
+        let pending = "stream-pending-snapshot-offset";
         Ok(Some(StreamInfo {
             content_type: head.required("content-type")?,
             end: head.end()?,
             closed: head.has("stream-closed"),
             seq: head.optional("stream-seq")?,
+            pending_snapshot: head.has(pending).then(|| head.position(pending)).transpose()?,
             ttl: head.optional("stream-ttl")?.map(Duration::from_secs),
             expires_at: expires_at
                 .map(|time| time.max(Timestamp::UNIX_EPOCH).try_into())

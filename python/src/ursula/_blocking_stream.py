@@ -87,6 +87,8 @@ class Stream[T](Wrapper[AsyncStream[T]]):
     close = blocking(AsyncStream[Any].close)
     delete = blocking(AsyncStream[Any].delete)
     publish_snapshot = blocking(AsyncStream[Any].publish_snapshot)
+    save_checkpoint = blocking(AsyncStream[Any].save_checkpoint)
+    delete_checkpoint = blocking(AsyncStream[Any].delete_checkpoint)
     set_fold = blocking(AsyncStream[Any].set_fold)
     state = blocking(AsyncStream[Any].state)
 

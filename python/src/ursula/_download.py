@@ -1,4 +1,4 @@
-"""Downloads a snapshot. After a break, asks only for the bytes that are still missing."""
+"""Downloads a snapshot or a checkpoint. After a break, asks only for the missing bytes."""
 
 import re
 import time

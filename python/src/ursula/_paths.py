@@ -40,6 +40,7 @@ class Paths:
             or (self.key.endswith("/streams") and resource == "fold")
             or (self.key == "v1/streams" and resource == "later")
             or (self.key == "v1/proxy" and argument is None)
+            or (self.key in ("v1/proxy", "v1/state", "v1/streams") and resource == "checkpoint")
         ):
             name = unquote(self.key)
             raise ValueError(f'the stream {name} has no route for "{resource}": use another name')

@@ -3,7 +3,7 @@
 import math
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
@@ -48,7 +48,7 @@ class Batch[T]:
     incarnation: str | None
     """The incarnation that `offset` belongs to. It changes if the stream is recreated."""
     snapshot: Snapshot | None = None
-    """A snapshot that replaces everything before these messages."""
+    """A snapshot, or the checkpoint, that stands for everything before these messages."""
     skipped: bool = False
     """Whether retention deleted messages before this batch that you hadn't read."""
     truncated_offset: str | None = None
@@ -90,7 +90,11 @@ class WaitReports:
 
 
 class Reader[T]:
-    """A position in one incarnation of a stream. It holds no connection between two batches."""
+    """A position in one incarnation of a stream. It holds no connection between two batches.
+
+    Args:
+        builds_state: Whether it is a gap if retention has cut the beginning before the first read.
+    """
 
     def __init__(
         self,
@@ -103,6 +107,7 @@ class Reader[T]:
         live: bool = False,
         max_bytes: int | None = None,
         on_wait: Callable[[UrsulaError | None], object] | None = None,
+        builds_state: bool = False,
     ) -> None:
         self._connection = connection
         self._paths = paths
@@ -112,6 +117,7 @@ class Reader[T]:
         self._live = live
         self._max_bytes = max_bytes
         self._waits = WaitReports(on_wait)
+        self._needs_beginning = (builds_state or start == "checkpoint") and since is None
         self._cursor: str | None = None
         self._idle = 0
         self._is_connected = False
@@ -164,6 +170,10 @@ class Reader[T]:
     async def _fetch(self) -> Batch[T]:
         if self._offset == "state":
             return self._batch_of(await self.state(lenient=True))
+        if self._offset == "checkpoint":
+            if checkpoint := await self._checkpoint():
+                return checkpoint
+            self._offset = "-1"
         offset = self._offset
         for _ in range(IDLE_MAX):
             try:
@@ -181,6 +191,24 @@ class Reader[T]:
                 break
             return self._batch_of(beginning)
         raise altered()
+
+    async def _checkpoint(self) -> Batch[T] | None:
+        """Returns None if there is none, or if it is deleted during the download."""
+        try:
+            path = self._paths.below("checkpoint")
+        except ValueError:
+            return None
+        try:
+            response = await self._get(path, download=Download())
+        except UrsulaError as error:
+            # By status, because servers up to 0.12.0 don't have the route.
+            if error.status == 404:
+                return None
+            raise
+        up_to_date = "stream-up-to-date" in response.headers
+        closed = up_to_date and "stream-closed" in response.headers
+        batch = self._batch_of(self._snapshot_in(response))
+        return replace(batch, up_to_date=up_to_date, closed=closed)
 
     async def _beginning(self) -> Snapshot | str:
         """Returns the snapshot, or without one, the offset of the oldest message."""
@@ -221,6 +249,8 @@ class Reader[T]:
         if self._idle >= IDLE_MAX:
             raise altered("Stream-Cursor or Stream-Closed" if up_to_date else "Stream-Up-To-Date")
         self._cursor = cursor
+        if self._needs_beginning and self._offset == "-1":
+            skipped = int(_first_offset(response, offset)) % RECOVERY_STEP > 0
         return Batch(
             messages=messages,
             offset=end,
@@ -316,9 +346,14 @@ def messages_in(response: Response, start: str) -> list[Any]:
     return messages
 
 
+def _first_offset(response: Response, start: str) -> str:
+    """Returns where the messages of a read from `start` begin."""
+    first: str = response.headers.get("stream-first-offset", "0") if start == "-1" else start
+    return first
+
+
 def _check_size(response: Response, start: str, size: int, *, is_exact: bool = True) -> None:
-    if start == "-1":
-        start = response.headers.get("stream-first-offset", "0")
+    start = _first_offset(response, start)
     # After a recovery has lost `start`, the messages begin somewhere else.
     if not start.isdecimal() or "stream-truncated-offset" in response.headers:
         return

@@ -8,7 +8,16 @@ from typing import Any, TypedDict, Unpack
 
 from ._cancellation import deleting
 from ._connection import Connection, Fields
-from ._content import BYTES_TYPE, JSON_TYPE, Message, is_json, to_json, to_since, to_time, whole_seconds
+from ._content import (
+    BYTES_TYPE,
+    JSON_TYPE,
+    Message,
+    is_json,
+    to_json,
+    to_since,
+    to_time,
+    whole_seconds,
+)
 from ._errors import GONE, UrsulaError, altered, closed, ignoring
 from ._http import Response
 from ._iterators import AsyncReadIterator, ReadBuffer
@@ -39,7 +48,8 @@ class ReadOptions(TypedDict, total=False):
     """Where reading starts and ends."""
 
     start: str | None
-    """An offset, `now`, or `state` for the state of a fold. By default, the beginning."""
+    """An offset, `now`, `state` for the state of a fold, or `checkpoint`. By default, and if the
+    stream has no checkpoint, the beginning."""
     since: datetime | timedelta | None
     """Start at a time, or so long ago, instead."""
     incarnation: str | None
@@ -65,6 +75,8 @@ class StreamInfo:
     seq: str | None
     """The most recent `seq` that an append has set."""
     snapshot_offset: str | None
+    pending_snapshot_offset: str | None
+    """The offset of a snapshot that waits for a subscription. Readers don't get it yet."""
     ttl: timedelta | None
     expires_at: datetime | None
     max_age: timedelta | None
@@ -269,9 +281,10 @@ class AsyncStream[T]:
         resumes where it was.
 
         Args:
-            on_snapshot: Called with the state if a snapshot has replaced the next messages.
+            on_snapshot: Called with the state if a snapshot has replaced the next messages, or
+                with the checkpoint.
             on_gap: Called if retention has deleted the next messages. The loop then continues
-                with those that are left.
+                with those that are left. With `on_snapshot`, a missing beginning is a gap, too.
 
         Raises:
             StreamReplacedError: The stream was deleted and created again.
@@ -313,15 +326,28 @@ class AsyncStream[T]:
             incarnation: The incarnation of the batch with this offset, to detect if the stream was
                 replaced.
         """
-        is_bytes = isinstance(state, bytes | bytearray | memoryview)
-        content_type = BYTES_TYPE if is_bytes else JSON_TYPE
-        with ignoring("snapshot_conflict", "offset_trimmed"):
-            await self._connection.send(
-                "PUT",
-                self._paths.below("snapshot", offset),
-                headers={"content-type": content_type, "stream-incarnation": incarnation},
-                body=Message(state, self.by_alias).encode(content_type),
-            )
+        return await self._put_state("snapshot", state, offset, incarnation)
+
+    async def save_checkpoint(
+        self, state: object, offset: str, *, incarnation: str | None = None
+    ) -> bool:
+        """Caches the state at an offset, JSON or bytes, for readers with `start="checkpoint"`.
+
+        The stream keeps its messages. Returns False if it has a later checkpoint or snapshot.
+
+        Args:
+            incarnation: As for `publish_snapshot()`.
+
+        Raises:
+            UrsulaError: `history_limited` if retention applies to the stream.
+        """
+        return await self._put_state("checkpoint", state, offset, incarnation)
+
+    async def delete_checkpoint(self) -> bool:
+        """Deletes the checkpoint. Returns False if there was none, also after a retry."""
+        # Servers up to 0.12.0 don't have the route.
+        with ignoring("snapshot_not_found", "not_found", "bucket_not_found", *GONE):
+            await self._connection.send("DELETE", self._paths.below("checkpoint"))
             return True
         return False
 
@@ -370,6 +396,21 @@ class AsyncStream[T]:
         headers = {name: value for name, value in conditions.items() if value is not None}
         return (await self._producer().store(Append(message, content_type, headers))).offset
 
+    async def _put_state(
+        self, resource: str, state: object, offset: str, incarnation: str | None
+    ) -> bool:
+        is_bytes = isinstance(state, bytes | bytearray | memoryview)
+        content_type = BYTES_TYPE if is_bytes else JSON_TYPE
+        with ignoring("snapshot_conflict", "offset_trimmed"):
+            await self._connection.send(
+                "PUT",
+                self._paths.below(resource, offset),
+                headers={"content-type": content_type, "stream-incarnation": incarnation},
+                body=Message(state, self.by_alias).encode(content_type),
+            )
+            return True
+        return False
+
     def _producer(self) -> Producer:
         return self._producers.get().of(self._paths)
 
@@ -399,7 +440,8 @@ class AsyncStream[T]:
                 await notify(on_snapshot, batch.snapshot.state)
             return batch.messages
 
-        return ReadBuffer(self._reader(options), unpack, options.get("timeout"))
+        reader = self._reader(options, builds_state=on_snapshot is not None)
+        return ReadBuffer(reader, unpack, options.get("timeout"))
 
     def _batch_buffer(self, options: ReadOptions) -> ReadBuffer[Batch[T]]:
         async def whole(batch: Batch[T]) -> list[Batch[T]]:
@@ -407,7 +449,7 @@ class AsyncStream[T]:
 
         return ReadBuffer(self._reader(options), whole, options.get("timeout"))
 
-    def _reader(self, options: ReadOptions) -> Reader[T]:
+    def _reader(self, options: ReadOptions, *, builds_state: bool = False) -> Reader[T]:
         check_names(options, ReadOptions)
         start, since = options.get("start"), options.get("since")
         if start and since is not None:
@@ -421,6 +463,7 @@ class AsyncStream[T]:
             live=options.get("live", True),
             max_bytes=options.get("max_bytes"),
             on_wait=options.get("on_wait"),
+            builds_state=builds_state,
         )
 
     async def _put(self, settings: StreamSettings, own: Fields) -> Response:
@@ -502,6 +545,7 @@ def _info_in(response: Response) -> StreamInfo:
         incarnation=headers.get("stream-incarnation"),
         seq=headers.get("stream-seq"),
         snapshot_offset=headers.get("stream-snapshot-offset"),
+        pending_snapshot_offset=headers.get("stream-pending-snapshot-offset"),
         ttl=parsed("stream-ttl", lambda text: timedelta(seconds=int(text))),
         expires_at=parsed("stream-expires-at", datetime.fromisoformat),
         max_age=parsed("stream-max-age", lambda text: timedelta(seconds=int(text))),

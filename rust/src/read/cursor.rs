@@ -9,7 +9,7 @@ use futures::Stream;
 use reqwest::Method;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Event, POLL, Settings, messages::Messages};
+use super::{Event, POLL, Settings, Start, messages::Messages};
 use crate::{
     Error, Position, Result, Snapshot,
     transport::{Call, Request, Resource, Response},
@@ -32,6 +32,8 @@ pub(super) struct Cursor {
     /// The position after `fetched`.
     position: Position,
     fetched: Fetched,
+    /// Whether a fetch at the beginning looks for the checkpoint, and reports a cut as a gap.
+    wants_checkpoint: bool,
     /// `Stream-Cursor`, which lets a cache serve many readers with one response.
     cache_key: Option<String>,
     repeats: u32,
@@ -50,19 +52,37 @@ struct Fetched {
     has_caught_up: bool,
 }
 
+/// Whether a response reaches the end of the stream.
+struct End {
+    is_up_to_date: bool,
+    is_closed: bool,
+}
+
+impl End {
+    fn of(response: &Response) -> Self {
+        Self {
+            is_up_to_date: response.has("stream-up-to-date"),
+            is_closed: response.has("stream-closed"),
+        }
+    }
+}
+
 impl Cursor {
-    /// Makes the first fetch. Without `start`, the reader starts at the end.
-    pub async fn open(settings: Settings, start: Option<Position>) -> Result<Self> {
+    /// Makes the first fetch.
+    pub async fn open(settings: Settings, start: Start) -> Result<Self> {
         let remote = settings.remote.clone();
+        let wants_checkpoint = matches!(start, Start::Checkpoint);
         let start = match start {
-            Some(position) => position,
-            None => remote.send(&remote.head()).await?.end()?,
+            Start::At(position) => position,
+            Start::Checkpoint => Position::default(),
+            Start::End => remote.send(&remote.head()).await?.end()?,
         };
         let mut cursor = Self {
             settings,
             position: start.clone(),
             start,
             fetched: Fetched::default(),
+            wants_checkpoint,
             cache_key: None,
             repeats: 0,
             limit: None,
@@ -118,6 +138,9 @@ impl Cursor {
     /// Fills `fetched`. The offset only moves if this succeeds.
     async fn fetch(&mut self, call: &mut Call<'_>) -> Result<()> {
         let mut from = self.position.offset;
+        if from.is_none() && self.wants_checkpoint && self.load_checkpoint(call).await? {
+            return Ok(());
+        }
         for _ in 0..TRIMS_MAX {
             match self.read(call, from).await {
                 Err(error) if error.code() == "offset_trimmed" => {}
@@ -131,7 +154,7 @@ impl Cursor {
             }
             match head.optional("stream-snapshot-offset")? {
                 None => from = head.optional("stream-earliest-offset")?,
-                Some(offset) => match self.load_snapshot(call, offset).await {
+                Some(offset) => match self.load_state(call, Resource::Snapshot(offset)).await {
                     Err(error) if error.code() == "snapshot_not_found" => {}
                     result => return result,
                 },
@@ -154,15 +177,31 @@ impl Cursor {
         self.send(call, self.settings.remote.head()).await
     }
 
-    async fn load_snapshot(&mut self, call: &mut Call<'_>, offset: u64) -> Result<()> {
-        let request = self.settings.remote.request_for(Method::GET, Resource::Snapshot(offset))?;
-        let snapshot = self.download(call, request).await?;
+    /// Returns false if there is none, or if it is deleted during the download.
+    async fn load_checkpoint(&mut self, call: &mut Call<'_>) -> Result<bool> {
+        if self.settings.remote.paths.below(Resource::Checkpoint).is_err() {
+            return Ok(false);
+        }
+        match self.load_state(call, Resource::Checkpoint).await {
+            // By status, because servers up to 0.12.0 don't have the route.
+            Err(error) if error.status() == Some(404) => Ok(false),
+            result => result.map(|()| true),
+        }
+    }
+
+    async fn load_state(&mut self, call: &mut Call<'_>, resource: Resource) -> Result<()> {
+        let request = self.settings.remote.request_for(Method::GET, resource)?;
+        let request = request.query("incarnation", self.position.incarnation());
+        let response = self.pin(call.download(&request).await?)?;
+        let end = End::of(&response);
+        let snapshot = Snapshot::parse(response)?;
         if snapshot.position.offset <= self.position.offset {
             return Err(Error::unexpected("has an outdated snapshot"));
         }
         self.position = self.position.moved_to(snapshot.position.offset);
         self.is_up_to_date = false;
         self.fetched.notices.push((Event::Snapshot(snapshot), self.position.clone()));
+        self.note_end(end);
         Ok(())
     }
 
@@ -218,7 +257,14 @@ impl Cursor {
         from: Option<u64>,
     ) -> Result<()> {
         let cut = response.cut()?;
-        let has_gap = self.position.offset.is_some() && from != self.position.offset;
+        let has_gap = match self.position.offset {
+            Some(_) => from != self.position.offset,
+            None if self.wants_checkpoint => {
+                let first = from.or(response.optional("stream-first-offset")?).unwrap_or(0);
+                !self.position.moved_to(Some(first)).is_first()
+            }
+            None => false,
+        };
         let notices: Vec<Step> = [cut.map(Event::Truncated), has_gap.then_some(Event::Gap)]
             .into_iter()
             .filter_map(|event| Some((event?, messages.position().clone())))
@@ -227,12 +273,15 @@ impl Cursor {
         skip -= messages.by_ref().take(skip).count();
 
         self.position = Position { skip, ..self.position.moved_to(response.end()?.offset) };
-        let is_up_to_date = response.has("stream-up-to-date");
-        let has_caught_up = is_up_to_date && !self.is_up_to_date;
-        self.fetched = Fetched { notices, messages, has_caught_up };
-        self.is_up_to_date = is_up_to_date;
-        self.is_over = is_up_to_date && (response.has("stream-closed") || !self.settings.is_live);
+        self.fetched = Fetched { notices, messages, has_caught_up: false };
+        self.note_end(End::of(response));
         Ok(())
+    }
+
+    fn note_end(&mut self, End { is_up_to_date, is_closed }: End) {
+        self.fetched.has_caught_up = is_up_to_date && !self.is_up_to_date;
+        self.is_up_to_date = is_up_to_date;
+        self.is_over = is_up_to_date && (is_closed || !self.settings.is_live);
     }
 
     fn request(&self, method: Method, from: Option<u64>) -> Request {
@@ -244,11 +293,6 @@ impl Cursor {
     async fn send(&mut self, call: &mut Call<'_>, request: Request) -> Result<Response> {
         let request = request.query("incarnation", self.position.incarnation());
         self.pin(call.attempt(&request).await?)
-    }
-
-    async fn download(&mut self, call: &mut Call<'_>, request: Request) -> Result<Snapshot> {
-        let request = request.query("incarnation", self.position.incarnation());
-        Snapshot::parse(self.pin(call.download(&request).await?)?)
     }
 
     /// The first response pins the incarnation.

@@ -30,7 +30,7 @@ impl<F: Decode> DurableStream<F> {
             is_live: true,
             max_bytes: None,
         };
-        Read { settings, start: Some(Position::default()), format: PhantomData }
+        Read { settings, start: Start::At(Position::default()), format: PhantomData }
     }
 }
 
@@ -38,9 +38,15 @@ impl<F: Decode> DurableStream<F> {
 #[must_use = "nothing is read until you await this"]
 pub struct Read<F> {
     settings: Settings,
-    /// None is the end of the stream.
-    start: Option<Position>,
+    start: Start,
     format: PhantomData<fn() -> F>,
+}
+
+#[derive(Debug)]
+enum Start {
+    At(Position),
+    Checkpoint,
+    End,
 }
 
 #[derive(Debug)]
@@ -54,12 +60,19 @@ struct Settings {
 impl<F> Read<F> {
     /// Starts with the message after this position.
     pub fn start_at(self, position: Position) -> Self {
-        Self { start: Some(position), ..self }
+        Self { start: Start::At(position), ..self }
+    }
+
+    /// Starts with the [checkpoint](DurableStream::save_checkpoint), which [`Reader::events`] yields
+    /// as an [`Event::Snapshot`]. Without one, starts at the beginning, with an [`Event::Gap`] if
+    /// retention has cut that.
+    pub fn start_at_checkpoint(self) -> Self {
+        Self { start: Start::Checkpoint, ..self }
     }
 
     /// Starts with the first message that is appended after the reader has opened.
     pub fn start_at_end(self) -> Self {
-        Self { start: None, ..self }
+        Self { start: Start::End, ..self }
     }
 
     /// With false, the reader ends once it has caught up.

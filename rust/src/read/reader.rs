@@ -44,7 +44,8 @@ pub struct Events<F> {
 pub enum Event<T> {
     /// The next message.
     Message(T),
-    /// A snapshot has replaced the next messages. It also replaces all that you have read.
+    /// A snapshot has replaced the next messages, and all that you have read. A checkpoint arrives
+    /// like this, too.
     Snapshot(Snapshot),
     /// Retention has deleted the next messages. The oldest one that is left follows.
     Gap,

@@ -24,6 +24,9 @@ pub(crate) struct Paths {
 #[derive(Clone, Copy)]
 pub(crate) enum Resource {
     Bootstrap,
+    Checkpoint,
+    /// A new checkpoint at this offset.
+    CheckpointAt(u64),
     Fold,
     /// The snapshot at this offset.
     Snapshot(u64),
@@ -49,6 +52,8 @@ impl Paths {
         let key = self.key.as_str();
         let last = match resource {
             Resource::Bootstrap => "bootstrap",
+            Resource::Checkpoint => "checkpoint",
+            Resource::CheckpointAt(offset) => &format!("checkpoint/{offset:020}"),
             Resource::Fold => "fold",
             Resource::Snapshot(offset) => &format!("snapshot/{offset:020}"),
             Resource::State => "state",
@@ -56,6 +61,7 @@ impl Paths {
         let is_taken = matches!(key, "v1/stream" | "v1/append-batch")
             || key.starts_with("__ursula/")
             || (key.ends_with("/streams") && matches!(resource, Resource::Fold))
+            || (matches!(key, "v1/state" | "v1/streams") && last.starts_with("checkpoint"))
             || (key == "v1/proxy" && !matches!(resource, Resource::Snapshot(_)));
         if is_taken {
             let message = format!("the stream {key} has no route for {last:?}: use another name");

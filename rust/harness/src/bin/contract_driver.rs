@@ -18,7 +18,7 @@ use tokio::{
 };
 use ursula_client::{
     Bytes, CachedToken, Client, Condition, Decode, DurableStream, Encode, Event, Limit, Position,
-    Result,
+    Read, Result,
 };
 
 const FEATURES: [&str; 4] = ["call control", "json text", "listings", "timed waits"];
@@ -120,6 +120,14 @@ impl Driver {
                     None => on_bucket(&client, command).await,
                     Some(name) if command["op"] == "storeNumber" => {
                         store_number(&client, name, command).await
+                    }
+                    // Only a JSON stream has this method.
+                    Some(name) if command["op"] == "appendAtomically" => {
+                        let messages = command["messages"].as_array().unwrap();
+                        let condition = Condition::EndsAt(text(&command["ifMatch"]).parse()?);
+                        let batch =
+                            client.json::<Value>(name)?.append_batch_if(messages, condition);
+                        Ok(batch.await?.offset().into())
                     }
                     Some(name) if command["bytes"] == true => {
                         on_stream(client.bytes(name)?, command, call).await
@@ -292,8 +300,7 @@ where
         }
         "read" => read(stream, command, call).await?.into(),
         "loop" => {
-            let start = command["from"].as_str().unwrap_or("-1").parse()?;
-            let mut reader = stream.read().start_at(start).live(false).await?;
+            let mut reader = start(&stream, command, call).await?.live(false).await?;
             while let Some(next) = reader.next().await {
                 let (field, value) = match next {
                     Err(gap) if gap.code() == "messages_skipped" && command["onGap"] == true => {
@@ -322,12 +329,37 @@ where
             }
             set.await?.into()
         }
-        "publishSnapshot" => {
+        op @ ("publishSnapshot" | "saveCheckpoint") => {
             let parts = [&command["offset"], &command["incarnation"]].map(Value::as_str);
             let position = parts.into_iter().flatten().collect::<Vec<_>>().join("~").parse()?;
-            stream.publish_snapshot(&command["state"], &position).await?.into()
+            match op {
+                "publishSnapshot" => stream.publish_snapshot(&command["state"], &position).await?,
+                _ => stream.save_checkpoint(&command["state"], &position).await?,
+            }
+            .into()
+        }
+        "deleteCheckpoint" => stream.delete_checkpoint().await?.into(),
+        "pendingSnapshot" => {
+            stream.info().await?.unwrap().pending_snapshot.map(|at| at.offset()).into()
         }
         op => panic!("unknown command {op}"),
+    })
+}
+
+/// Returns a reader at the command's `from`, and emits the state of a fold.
+async fn start<F: Decode>(
+    stream: &DurableStream<F>,
+    command: &Value,
+    call: &Call,
+) -> Result<Read<F>> {
+    Ok(match command["from"].as_str().unwrap_or("-1") {
+        "checkpoint" => stream.read().start_at_checkpoint(),
+        "state" => {
+            let state = stream.last_good_state().await?;
+            call.emit_batch(&state.position, "snapshot", state.json()?);
+            stream.read().start_at(state.position)
+        }
+        offset => stream.read().start_at(offset.parse()?),
     })
 }
 
@@ -336,15 +368,7 @@ async fn read<F>(stream: DurableStream<F>, command: &Value, call: &Call) -> Resu
 where
     F: Decode<Message: Plain> + 'static,
 {
-    let start = match command["from"].as_str().unwrap_or("-1") {
-        "state" => {
-            let state = stream.last_good_state().await?;
-            call.emit_batch(&state.position, "snapshot", state.json()?);
-            state.position
-        }
-        offset => offset.parse()?,
-    };
-    let mut read = stream.read().start_at(start).live(command["live"] != false);
+    let mut read = start(&stream, command, call).await?.live(command["live"] != false);
     if let Some(bytes) = command["maxBytes"].as_u64() {
         read = read.max_bytes(bytes as usize);
     }
