@@ -52,6 +52,7 @@ export type ServerErrorCode =
   | "fork_sub_offset_invalid"
   | "fork_too_late"
   | "header_too_long"
+  | "history_limited"
   | "host_forbidden"
   | "incarnation_mismatch"
   | "input_limit"

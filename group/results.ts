@@ -128,6 +128,8 @@ export interface ReadRequest {
    * caller reads them itself.
    */
   readonly skipColdFetch?: boolean;
+  /** Asks for the stream's checkpoint. Used with `maxBytes: 0`. */
+  readonly wantsCheckpoint?: boolean | undefined;
   /** Whether the read extends a TTL. All reads do, except HEAD (protocol §5.1). */
   readonly touch: boolean;
 }
@@ -165,6 +167,9 @@ export function readState(
   if ("refused" in found) return found;
   if ("moved" in found) {
     return { ok: "moved", target: found.moved, token: found.token, linked: found.linked };
+  }
+  if (request.wantsCheckpoint) {
+    return { plan: { ...withoutBytes(found), checkpoint: state.checkpoint(key) } };
   }
   if (input !== undefined) {
     const { position, owner, recovery } = state.positionIn(key, input) ?? {};

@@ -110,6 +110,7 @@ export const CREATE_OR_READ: Access = {
 };
 export const DELETE: Access = { scopes: ["write"], permissions: ["delete"] };
 export const SNAPSHOT: Access = { scopes: ["write"], permissions: ["snapshot"] };
+export const CHECKPOINT: Access = { scopes: ["write"], permissions: ["checkpoint"] };
 /**
  * For sending signals (transient messages to a stream's listeners). Nothing is stored, but the
  * `write` scope is needed because other clients receive them.

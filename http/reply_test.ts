@@ -55,6 +55,7 @@ const STATUSES: Record<Refusal | "bucket_not_empty", number> = {
   fold_not_found: 404,
   fold_exists: 409,
   fold_limit: 409,
+  history_limited: 409,
   fold_publishes: 409,
   empty_body: 400,
   fold_state_needed: 409,

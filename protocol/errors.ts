@@ -322,6 +322,10 @@ const TABLE = {
     409,
     "the current snapshot cannot be deleted; publish a newer one to replace it",
   ),
+  history_limited: refused(
+    409,
+    "the stream has retention or lacks its beginning, so a checkpoint couldn't be computed again",
+  ),
   range_not_satisfiable: refused(416, "the requested range is outside the snapshot"),
 
   // Folds.

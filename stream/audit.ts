@@ -20,6 +20,7 @@ import {
   type Stream,
   wholeObjectsOf,
 } from "./stream.ts";
+import { isComplete } from "./write/checkpoints.ts";
 
 /**
  * States above this size aren't audited after each log entry, because that would slow down tests.
@@ -74,6 +75,12 @@ function auditStream(state: GroupData, stream: Stream): void {
   invariant(
     ends.length <= (softDeleted ? 2 : 4) && ends.every((end, i) => end > (ends[i - 1] ?? -1)),
     "up to two pending snapshots follow the first message of a visible stream",
+  );
+  const saved = rare?.checkpoint?.offset;
+  invariant(
+    saved === undefined ||
+      !softDeleted && isComplete(stream) && earliestOf(stream) <= saved && saved <= tail,
+    "a checkpoint can be computed from what its stream has",
   );
   const isAhead = (rare?.folded?.stored?.position ?? 0) > tail;
   invariant(

@@ -288,6 +288,7 @@ export class GroupData {
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);
     setPending(this, stream, []);
+    this.cold.setCheckpoint(stream, undefined);
     this.changed.add(stream.key);
     this.onReset?.(stream.key);
     this.noteChange(stream);
@@ -355,6 +356,7 @@ export class GroupData {
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);
     setPending(this, stream, []);
+    this.cold.setCheckpoint(stream, undefined);
     stream.ended = true;
     updateSize(stream);
     this.streams.remove(stream);

@@ -102,6 +102,11 @@ export class GroupState extends GroupData {
     return stream?.softDeleted === false ? stream.rare?.snapshot : undefined;
   }
 
+  /** Returns the checkpoint of a stream, or undefined without one. */
+  checkpoint(key: StreamKey): StreamSnapshot | undefined {
+    return this.streams.get(key)?.rare?.checkpoint;
+  }
+
   /**
    * For a fork whose path belongs to another group: returns that group and the token of its link to
    * the fork. Also works for a soft-deleted fork. Otherwise returns undefined.

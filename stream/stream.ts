@@ -125,6 +125,8 @@ export class RareParts {
   snapshot: StreamSnapshot | undefined = undefined;
   /** One or two snapshots that wait for subscriptions, see `write/pending_snapshots.ts`. */
   pending: readonly StreamSnapshot[] | undefined = undefined;
+  /** A state that doesn't replace its messages, see `write/checkpoints.ts`. */
+  checkpoint: StreamSnapshot | undefined = undefined;
   /** The stream's own limits, which take precedence over those of its bucket. */
   retention: Retention | undefined = undefined;
   /** The stream's own fold, which takes precedence over that of its bucket. */
@@ -236,11 +238,11 @@ export function pendingOf(stream: Stream): readonly StreamSnapshot[] {
   return stream.rare?.pending ?? NO_SNAPSHOTS;
 }
 
-/** Returns the objects that a stream refers to as a whole: its snapshots and stored states. */
+/** Returns the objects that a stream refers to as a whole: snapshots, checkpoint and states. */
 export function wholeObjectsOf(stream: Stream): ObjectName[] {
   const { rare } = stream;
   if (rare === undefined) return [];
-  return [rare.snapshot, rare.folded?.stored, rare.spare, ...pendingOf(stream)]
+  return [rare.snapshot, rare.folded?.stored, rare.spare, rare.checkpoint, ...pendingOf(stream)]
     .filter((object) => object !== undefined);
 }
 
@@ -251,12 +253,13 @@ export function snapshotBytesOf(snapshots: readonly StreamSnapshot[] | undefined
 
 /**
  * Returns the size of a stream: its readable bytes, including those that it shares with forks, plus
- * its scheduled messages and pending snapshots.
+ * its scheduled messages, pending snapshots and checkpoint.
  */
 export function sizeOf({ rare, tail, ended, softDeleted, waitingBytes }: Stream): number {
   const gone = rare === undefined
     ? 0
-    : Math.min(tail, rare.earliest) - (rare.snapshot?.length ?? 0) - snapshotBytesOf(rare.pending);
+    : Math.min(tail, rare.earliest) - (rare.snapshot?.length ?? 0) - snapshotBytesOf(rare.pending) -
+      (rare.checkpoint?.length ?? 0);
   return ended || softDeleted ? 0 : tail - gone + waitingBytes;
 }
 

@@ -72,6 +72,7 @@ export type Refusal =
   | "fold_exists"
   | "fold_limit"
   | "fold_publishes"
+  | "history_limited"
   | "empty_body"
   | "fold_state_needed"
   | "upgrade_unfinished";

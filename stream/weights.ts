@@ -9,7 +9,7 @@ import type { Subscription } from "./subscriptions/subscriptions.ts";
 
 /** Memory per stream. Includes its log, which an empty stream gets with its first append. */
 export const STREAM_BYTES = 550;
-const RARE_BYTES = 208;
+const RARE_BYTES = 216;
 /** Memory for a small object with a few fields, such as a stream's retention limits. */
 export const PART_BYTES = 100;
 /** Memory for a string, without its characters. */
@@ -57,6 +57,7 @@ function weighRare(rare: RareParts): number {
   if (fork !== undefined) bytes += FORK_BYTES;
   if (retention !== undefined) bytes += PART_BYTES;
   if (snapshot !== undefined) bytes += weighSnapshot(snapshot);
+  if (rare.checkpoint !== undefined) bytes += weighSnapshot(rare.checkpoint);
   if (rare.pending !== undefined) {
     bytes += rare.pending.reduce((sum, one) => sum + weighSnapshot(one), PART_BYTES + ENTRY_BYTES);
   }

@@ -81,6 +81,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   snapshot_not_found: "Ask `…/snapshot` for the current one. Without any, read from the start.",
   snapshot_beyond_tail: "Publish it at the `Stream-Next-Offset` of your read.",
   snapshot_conflict: "Use the existing snapshot, or publish yours at a later offset.",
+  history_limited: "Use a [snapshot](http-api.md#snapshots), or a stream without retention.",
   range_not_satisfiable: "Ask for a range within the size in `Content-Range`.",
   invalid_fold: READ_MESSAGE,
   invalid_update: "Send whole updates in the format V1, each after its length.",

@@ -13,6 +13,7 @@ export const PERMISSIONS = [
   "create",
   "delete",
   "snapshot",
+  "checkpoint",
   "subscribe",
   "manage",
 ] as const;

@@ -45,7 +45,7 @@ export async function refuseFork(
   { source, offset, subOffset }: NonNullable<CreateStream["fork"]>,
 ): Promise<Reply | undefined> {
   if (exchange.usage?.identity.limits.bucketBytes === undefined) return undefined;
-  const found = await context.streams.read({ key: source, ...NO_DATA });
+  const found = await context.streams.read({ key: source, ...NO_DATA, wantsCheckpoint: true });
   if ("unavailable" in found) return respondFailure(found);
   // If the source doesn't exist, don't reject here: creating the fork will report the error.
   if (!("plan" in found)) return undefined;
@@ -54,6 +54,8 @@ export async function refuseFork(
   // here, so assume that the fork inherits everything up to the tail.
   const isToTail = offset === undefined || (subOffset > 0 && isJson(contentType));
   const end = isToTail ? tail : Math.min(tail, positionAt(gaps, offset) + subOffset);
-  const bytes = Math.max(0, end - earliest) + (found.plan.snapshot?.length ?? 0);
+  const { snapshot, checkpoint } = found.plan;
+  const bytes = Math.max(0, end - earliest) + (snapshot?.length ?? 0) +
+    (checkpoint && checkpoint.offset <= end ? checkpoint.length : 0);
   return await refuseNewStream(context, exchange, key, bytes);
 }

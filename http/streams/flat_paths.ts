@@ -11,7 +11,7 @@ import type { Reply } from "../reply.ts";
 const FLAT_PREFIX = "/v1/stream/";
 /** Matches a stream's path followed by the suffix of a sub-route, such as `/fold`. */
 const LOOKS_BELOW =
-  /^(\/v1\/stream\/.+?)\/(fold|state|bootstrap|append-batch|snapshot(?:\/[^/]+)?|signals\/[^/]+)$/;
+  /^(\/v1\/stream\/.+?)\/(fold|state|bootstrap|append-batch|(?:snapshot|checkpoint)(?:\/[^/]+)?|signals\/[^/]+)$/;
 /** The error statuses that a client can get if it has put a sub-route at the wrong path. */
 const STATUSES: readonly number[] = [400, 404, 405, 409];
 

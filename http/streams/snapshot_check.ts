@@ -11,11 +11,8 @@ const FORM_TYPES = /^(application\/x-www-form-urlencoded|multipart\/form-data)$/
 const CUT_CHARACTER_BYTES = 3;
 const SPACES = [0x09, 0x0a, 0x0d, 0x20], OPENINGS = [0x5b, 0x7b];
 
-const FORM: RequestProblem = {
-  error: "invalid_content_type",
-  message: "the snapshot of a JSON stream has the type of a form: send Content-Type: " +
-    "application/json, or application/octet-stream for other data",
-};
+/** What a client stores as the state at an offset. */
+export type StateKind = "snapshot" | "checkpoint";
 
 /** Why a snapshot must not be published. */
 export interface SnapshotProblem extends RequestProblem {
@@ -30,12 +27,14 @@ export class SnapshotCheck {
   length = 0;
   /** Undefined if the request has no type. */
   readonly #type: string | undefined;
+  readonly #kind: StateKind;
   readonly #isJson: boolean;
   #json: JsonCheck | undefined;
   /** The bytes of a byte order mark that are stored, but not checked. */
   #uncheckedBytes = 0;
 
-  constructor(contentType: string | undefined) {
+  constructor(contentType: string | undefined, kind: StateKind = "snapshot") {
+    this.#kind = kind;
     this.#type = contentType && mediaType(contentType);
     this.#isJson = JSON_TYPES.test(this.#type ?? "");
   }
@@ -58,10 +57,14 @@ export class SnapshotCheck {
 
   /** Call this after the last block. An empty body is valid JSON: it only trims the stream. */
   end(): SnapshotProblem | undefined {
-    if (FORM_TYPES.test(this.#type ?? "")) return { ...FORM, isForJsonStream: true };
+    if (FORM_TYPES.test(this.#type ?? "")) {
+      const message = `the ${this.#kind} of a JSON stream has the type of a form: send ` +
+        "Content-Type: application/json, or application/octet-stream for other data";
+      return { error: "invalid_content_type", message, isForJsonStream: true };
+    }
     const [first] = this.pieces, fault = this.#json?.end();
     if (first === undefined || fault === undefined) return undefined;
-    const problem = invalidJson("snapshot", first.subarray(this.#uncheckedBytes), fault);
+    const problem = invalidJson(this.#kind, first.subarray(this.#uncheckedBytes), fault);
     if (this.#isJson) return problem;
     if (!this.#endsAt(this.#uncheckedBytes + fault.position)) return undefined;
     const message = `${problem.message}; if it isn't meant to be JSON, send Content-Type: ` +

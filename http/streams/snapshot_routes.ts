@@ -1,8 +1,15 @@
 import type { ErrorCode } from "../../protocol/mod.ts";
 import { anyJson, BYTES, integer, text } from "../../protocol/schema.ts";
-import { READ, type Routes, SNAPSHOT } from "../action.ts";
+import { CHECKPOINT, READ, type Routes, SNAPSHOT } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { header, inPath, inQuery, type Parameter, required } from "../openapi/description.ts";
+import {
+  type Documentation,
+  header,
+  inPath,
+  inQuery,
+  type Parameter,
+  required,
+} from "../openapi/description.ts";
 import {
   ANY_DATA,
   CERTAIN_TAIL,
@@ -19,10 +26,18 @@ import {
 import { bootstrap } from "./bootstrap.ts";
 import type { StreamsContext } from "./context.ts";
 import { FIRST_OFFSET, RANGE_ERRORS, SNAPSHOT_OFFSET, unchanged } from "./schemas.ts";
-import { deleteSnapshot, locateSnapshot, publishSnapshot, readSnapshot } from "./snapshots.ts";
+import type { StateKind } from "./snapshot_check.ts";
+import { uploadOf } from "./snapshot_upload.ts";
+import {
+  deleteCheckpoint,
+  deleteSnapshot,
+  locateSnapshot,
+  readCheckpoint,
+  readSnapshot,
+} from "./snapshots.ts";
 
 const AT_OFFSET: readonly Parameter[] = [
-  inPath("offset", position("The snapshot stands for all messages before this offset.")),
+  inPath("offset", position("The state includes all messages before this offset.")),
   ...IF_INCARNATION,
 ];
 const SNAPSHOT_LENGTH = header(
@@ -42,8 +57,31 @@ const BOOTSTRAP_HEADERS = [
   SNAPSHOT_LENGTH,
 ];
 const NO_SNAPSHOT: readonly ErrorCode[] = [...NO_STREAM, "snapshot_not_found"];
+const UPLOAD_ERRORS: readonly ErrorCode[] = [
+  ...NO_STREAM,
+  ...["invalid_offset", "invalid_content_type", "offset_not_boundary"] as const,
+  ...["offset_trimmed", "snapshot_beyond_tail", "snapshot_conflict"] as const,
+  ...["invalid_json", "empty_body", "bad_request"] as const,
+];
+const DOWNLOAD_HEADERS: readonly Parameter[] = [
+  header("Range", text("Asks for a part, such as `bytes=1000-`.")),
+  header("If-Range", text("`Range` only applies if the data still has this `ETag`.")),
+  IF_NONE_MATCH,
+];
 
-/** Routes of snapshots. */
+function downloadOf(kind: StateKind): Documentation["responses"] {
+  return {
+    200: { meaning: `The ${kind}.`, headers: SNAPSHOT_HEADERS, content: ANY_DATA },
+    206: {
+      meaning: `A part of the ${kind}.`,
+      headers: [...SNAPSHOT_HEADERS, header("Content-Range", text("Which part this is."))],
+      content: ANY_DATA,
+    },
+    304: unchanged(SNAPSHOT_HEADERS),
+  };
+}
+
+/** Routes of snapshots and checkpoints. */
 export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
   "/{bucket}/{stream}/snapshot": {
     GET: {
@@ -80,21 +118,8 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       open: "briefly",
       operation: OPERATION.snapshot_read,
       handle: readSnapshot,
-      parameters: [
-        ...AT_OFFSET,
-        header("Range", text("Asks for a part, such as `bytes=1000-`.")),
-        header("If-Range", text("`Range` only applies if the snapshot still has this `ETag`.")),
-        IF_NONE_MATCH,
-      ],
-      responses: {
-        200: { meaning: "The snapshot.", headers: SNAPSHOT_HEADERS, content: ANY_DATA },
-        206: {
-          meaning: "A part of the snapshot.",
-          headers: [...SNAPSHOT_HEADERS, header("Content-Range", text("Which part this is."))],
-          content: ANY_DATA,
-        },
-        304: unchanged(SNAPSHOT_HEADERS),
-      },
+      parameters: [...AT_OFFSET, ...DOWNLOAD_HEADERS],
+      responses: downloadOf("snapshot"),
       errors: [...NO_SNAPSHOT, "invalid_offset", "range_not_satisfiable"],
     },
     PUT: {
@@ -104,7 +129,7 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       stores: "body",
       open: "briefly",
       operation: OPERATION.snapshot_publish,
-      handle: publishSnapshot,
+      handle: uploadOf("snapshot"),
       details: "The snapshot replaces the messages before its offset, which are deleted.",
       parameters: AT_OFFSET,
       body: { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true },
@@ -115,12 +140,7 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
           headers: TAIL,
         },
       },
-      errors: [
-        ...NO_STREAM,
-        ...["invalid_offset", "invalid_content_type", "offset_not_boundary"] as const,
-        ...["offset_trimmed", "snapshot_beyond_tail", "snapshot_conflict"] as const,
-        ...["fold_publishes", "invalid_json", "empty_body", "bad_request"] as const,
-      ],
+      errors: [...UPLOAD_ERRORS, "fold_publishes"],
     },
     DELETE: {
       id: "deleteSnapshot",
@@ -134,6 +154,48 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       parameters: AT_OFFSET,
       responses: {},
       errors: [...NO_SNAPSHOT, "invalid_offset", "snapshot_published"],
+    },
+  },
+  "/{bucket}/{stream}/checkpoint": {
+    GET: {
+      id: "readCheckpoint",
+      purpose: "[Read the checkpoint](#checkpoints)",
+      access: READ,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.snapshot_read,
+      handle: readCheckpoint,
+      parameters: [...IF_INCARNATION, ...DOWNLOAD_HEADERS],
+      responses: downloadOf("checkpoint"),
+      errors: [...NO_SNAPSHOT, "range_not_satisfiable"],
+    },
+    DELETE: {
+      id: "deleteCheckpoint",
+      purpose: "[Delete the checkpoint](#checkpoints)",
+      access: CHECKPOINT,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.snapshot_delete,
+      handle: deleteCheckpoint,
+      parameters: IF_INCARNATION,
+      responses: { 204: { meaning: "It is deleted.", headers: [] } },
+      errors: NO_SNAPSHOT,
+    },
+  },
+  "/{bucket}/{stream}/checkpoint/{offset}": {
+    PUT: {
+      id: "saveCheckpoint",
+      purpose: "[Save a checkpoint](#checkpoints)",
+      access: CHECKPOINT,
+      stores: "body",
+      open: "briefly",
+      operation: OPERATION.snapshot_publish,
+      handle: uploadOf("checkpoint"),
+      details: "It replaces a checkpoint at the same or an earlier offset. All messages stay.",
+      parameters: AT_OFFSET,
+      body: { content: { "application/json": anyJson(), ...ANY_DATA } },
+      responses: { 204: { meaning: "It is the checkpoint.", headers: [...TAIL, SNAPSHOT_OFFSET] } },
+      errors: [...UPLOAD_ERRORS, "history_limited", "upgrade_unfinished"],
     },
   },
   "/{bucket}/{stream}/bootstrap": {

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import type { Unavailable } from "../../group/mod.ts";
 import type { FoundSnapshot } from "../../node/streams/stream_snapshots.ts";
 import {
@@ -8,7 +7,6 @@ import {
   CONTENT_RANGE,
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
-  type ErrorCode,
   ETAG,
   IF_RANGE,
   LOCATION,
@@ -16,7 +14,6 @@ import {
   parseOffset,
   type Query,
   RANGE,
-  renderError,
   type Route,
   STREAM_CLOSED,
   STREAM_INCARNATION,
@@ -26,7 +23,6 @@ import {
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
 import {
-  DEFAULT_CONTENT_TYPE,
   offsetAt,
   positionAt,
   type StreamFacts,
@@ -52,8 +48,7 @@ import { gzipOf, gzipPieces } from "../transport/gzip_segments.ts";
 import { type Outgoing, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { incarnationOf } from "./read_request.ts";
-import { readSnapshotBody } from "./snapshot_body.ts";
-import { SnapshotCheck } from "./snapshot_check.ts";
+import type { StateKind } from "./snapshot_check.ts";
 import {
   type FetchBytes,
   respondCurrent,
@@ -62,8 +57,6 @@ import {
   sourceOf,
 } from "./snapshot_pieces.ts";
 import { isCompressible, SnapshotSegments } from "./snapshot_segments.ts";
-import { unexpectedResult } from "./write_reply.ts";
-import { contentTypeProblem, isMediaType } from "./write_request.ts";
 
 /** The number of Base64 characters of the digest (96 bits) that go into the entity tag. */
 const DIGEST_LETTERS = 16;
@@ -107,8 +100,8 @@ async function snapshotReply(
   query: Query,
 ): Promise<Reply | Unavailable> {
   const offset = parseSnapshotOffset(route.offset);
-  if (offset === undefined) return respondSnapshotError("invalid_offset");
-  const found = await find(context, request, route, query, route.offset);
+  if (offset === undefined) return respondInvalidOffset();
+  const found = await find(context, request, route, query);
   if ("status" in found) return found;
   if (found.snapshot.offset !== positionAt(found.facts.gaps, offset)) {
     return respondError("snapshot_not_found", tailHeaders(found.facts));
@@ -194,30 +187,57 @@ export async function deleteSnapshot(
   query: Query,
 ): Promise<Reply> {
   const offset = parseSnapshotOffset(route.offset);
-  if (offset === undefined) return respondSnapshotError("invalid_offset");
-  const found = await find(context, request, route, query, route.offset);
+  if (offset === undefined) return respondInvalidOffset();
+  const found = await find(context, request, route, query);
   if ("status" in found) return found;
   const isPublished = found.snapshot.offset === positionAt(found.facts.gaps, offset);
   const code = isPublished ? "snapshot_published" : "snapshot_not_found";
   return respondError(code, tailHeaders(found.facts));
 }
 
-/** Returns the snapshot of a stream, or an error response. */
+/** `GET` and `HEAD …/checkpoint`: like a snapshot, except that its URL stays the same. */
+export function readCheckpoint(
+  context: SnapshotsContext,
+  { request }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  return respondCurrent(context.clock, async () => {
+    const found = await find(context, request, route, query, "checkpoint");
+    return "status" in found ? found : await respondSnapshot(context, request, route.key, found);
+  });
+}
+
+/** `DELETE …/checkpoint`. */
+export async function deleteCheckpoint(
+  context: SnapshotsContext,
+  { request }: Exchange,
+  route: Route,
+  query: Query,
+): Promise<Reply> {
+  const found = await find(context, request, route, query, "checkpoint");
+  if ("status" in found) return found;
+  const result = await context.snapshots.dropCheckpoint(route.key, found);
+  return "ok" in result ? respond(204, {}) : respondFailure(result);
+}
+
+/** Returns the snapshot or the checkpoint of a stream, or an error response. */
 async function find(
   { snapshots }: SnapshotsContext,
   request: HttpRequest,
-  { key }: Route,
+  { key, offset }: Route,
   query: Query,
-  offset = "",
+  kind: StateKind = "snapshot",
 ): Promise<Found | Reply> {
   const named = incarnationOf(query, request.headers);
   const incarnation = agreedIncarnation(named, parseEventId(offset).incarnation);
-  const found = await snapshots.find(key, incarnation, request.method === "GET");
+  const wantsCheckpoint = kind === "checkpoint" || undefined;
+  const found = await snapshots.find(key, incarnation, request.method === "GET", wantsCheckpoint);
   if (!("group" in found)) return respondFailure(found);
-  const { snapshot, facts } = found;
+  const snapshot = found[kind];
   if (snapshot === undefined) {
-    const message = "the stream has no snapshot";
-    return respondError("snapshot_not_found", tailHeaders(facts), { message });
+    const message = `the stream has no ${kind}`;
+    return respondError("snapshot_not_found", tailHeaders(found.facts), { message });
   }
   return { ...found, snapshot };
 }
@@ -261,94 +281,17 @@ function bytesIn(etag: string): string {
   return etag.replace(/:[cpu]"$/, '"');
 }
 
-/**
- * The digests of the errors that `curl -o` saves instead of a fold's state. As a snapshot, one would
- * replace that state and its messages for good.
- */
-const STATE_ERRORS: ReadonlySet<string> = new Set(
-  (["fold_failed", "fold_behind"] as const).map((code) =>
-    createHash("sha256").update(renderError(code)).digest("base64")
-  ),
-);
-
-/** `PUT …/snapshot/{offset}`: publishes a StreamSnapshot. */
-export async function publishSnapshot(
-  context: SnapshotsContext,
-  { fields, request }: Exchange,
-  route: Route,
-  query: Query,
-): Promise<Reply> {
-  const offset = parseSnapshotOffset(route.offset);
-  if (offset === undefined) return respondSnapshotError("invalid_offset");
-  const contentType = fields.contentType ?? DEFAULT_CONTENT_TYPE;
-  if (!isMediaType(contentType)) {
-    return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
-  }
-  const { bodies, settings } = context;
-  // Hash and check each block when it arrives. Doing it all at once would delay other requests.
-  const hash = createHash("sha256");
-  const check = new SnapshotCheck(fields.contentType);
-  const blocks = await readSnapshotBody(context, request, settings.snapshotBytesMax, (block) => {
-    hash.update(check.add(block));
-  });
-  if ("status" in blocks) return blocks;
-  const { pieces, length } = check, problem = check.end();
-  if (problem !== undefined && !problem.isForJsonStream) {
-    return respondError(problem.error, {}, problem);
-  }
-  const digest = hash.digest("base64");
-  if (STATE_ERRORS.has(digest)) return respondSnapshotError("bad_request");
-  return await bodies.budget.hold(length, async () => {
-    let incarnation = agreedIncarnation(
-      query.incarnation ?? fields.incarnation,
-      parseEventId(route.offset).incarnation,
-    );
-    if (problem !== undefined) {
-      const found = await context.snapshots.find(route.key, incarnation, false);
-      if (!("group" in found)) return respondFailure(found);
-      if (found.facts.json) return respondError(problem.error, {}, problem);
-      // A JSON stream may take this one's place meanwhile.
-      incarnation = found.facts.incarnation;
-    }
-    const result = await context.snapshots.publish({
-      key: route.key,
-      incarnation,
-      offset,
-      contentType,
-      pieces,
-      length,
-      digest,
-    });
-    if ("ok" in result) {
-      if (result.ok !== "published") throw unexpectedResult(result.ok);
-      const { facts } = result;
-      const headers = tailHeaders(facts);
-      if (result.isPending) return respond(202, headers);
-      headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, positionAt(facts.gaps, offset));
-      return respond(204, headers);
-    }
-    const isEmpty = "refused" in result && result.refused === "empty_body";
-    return isEmpty ? respondSnapshotError("empty_body") : respondFailure(result);
-  });
-}
-
 /** Parses the offset in a path. Returns undefined if it isn't a position. */
-function parseSnapshotOffset(text: string): number | undefined {
+export function parseSnapshotOffset(text: string): number | undefined {
   const offset = parseOffset(parseEventId(text).offset);
   return typeof offset === "number" ? offset : undefined;
 }
 
-const MESSAGES: Partial<Record<ErrorCode, string>> = {
-  invalid_offset:
-    "the offset in the path is not valid: use a value from a Stream-Next-Offset header",
-  empty_body: "the snapshot is empty, which would reset the stream's fold: send the state",
-  bad_request: "the snapshot is an error response, not a state: for the last good state of a " +
-    "fold, repeat GET …/state with Prefer: handling=lenient",
-};
-
-/** Creates an error response, with a message that is worded for snapshot requests. */
-function respondSnapshotError(code: ErrorCode): Reply {
-  return respondError(code, {}, { message: MESSAGES[code] });
+/** The response if {@linkcode parseSnapshotOffset} fails. */
+export function respondInvalidOffset(): Reply {
+  const message =
+    "the offset in the path is not valid: use a value from a Stream-Next-Offset header";
+  return respondError("invalid_offset", {}, { message });
 }
 
 /** A range of bytes. `to` is exclusive. */

@@ -402,7 +402,7 @@ export function messagesBody(
 
 /** Explains why a text isn't valid JSON. */
 export function invalidJson(
-  what: "body" | "item" | "snapshot",
+  what: "body" | "item" | "snapshot" | "checkpoint",
   text: Uint8Array,
   problem: JsonFault,
 ): RequestProblem {

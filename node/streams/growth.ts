@@ -10,6 +10,7 @@ import {
   type GroupState,
   isDraft,
   pendingOf,
+  planCheckpoint,
   planPublish,
   positionAt,
   type PublishSnapshot,
@@ -32,6 +33,7 @@ export interface Growth {
 }
 
 type Create = Extract<Command, { type: "create" }>;
+type Checkpoint = Extract<Command, { type: "checkpoint" }>;
 type Append = Extract<Command, { type: "append" }>;
 
 /**
@@ -64,6 +66,8 @@ export function growthOf(
     }
     case "publish":
       return ofSnapshot(state, stream, command);
+    case "checkpoint":
+      return ofCheckpoint(state, stream, command);
     case "fold": {
       const own = stream.rare?.fold?.settings.fold;
       if (own !== undefined && !command.replaces) return undefined;
@@ -81,12 +85,23 @@ function ofSnapshot(
   // An offset in cold data is only proven later, so assume that it is a boundary.
   const plan = planPublish(state, { ...command, provenIn: stream.incarnation });
   if ("ok" in plan && plan.ok === "published") return undefined;
-  const { earliest = 0, snapshot } = stream.rare ?? {}, pending = pendingOf(stream);
+  const { earliest = 0, snapshot, checkpoint } = stream.rare ?? {}, pending = pendingOf(stream);
   const position = positionAt(stream.gaps, command.offset);
   const freed = "waits" in plan && plan.waits
     ? snapshotBytesOf(pending.slice(1))
     : position - earliest + (snapshot?.length ?? 0) +
-      snapshotBytesOf(pending.filter(({ offset }) => offset <= position));
+      snapshotBytesOf(pending.filter(({ offset }) => offset <= position)) +
+      (checkpoint && checkpoint.offset <= position ? checkpoint.length : 0);
+  return ofObject(command, freed);
+}
+
+function ofCheckpoint(state: GroupState, stream: Stream, command: Checkpoint): Growth | undefined {
+  // A save that has no effect gets its own result, not `bucket_full`.
+  const plan = planCheckpoint(state, { ...command, provenIn: stream.incarnation });
+  return "waits" in plan ? ofObject(command, stream.rare?.checkpoint?.length ?? 0) : undefined;
+}
+
+function ofObject(command: PublishSnapshot | Checkpoint, freed: number): Growth | undefined {
   const bytes = Math.max(0, command.object.length - freed), overhead = command.contentType.length;
   return bytes > 0 || overhead > FREE_TEXT_BYTES ? { bytes, overhead } : undefined;
 }
@@ -105,8 +120,9 @@ function ofNewStream(
   const to = fork.offset === undefined || fork.subOffset
     ? Infinity
     : positionAt(source.gaps, fork.offset);
+  const checkpoint = source.rare?.checkpoint;
   const inherited = source.bytes - source.waitingBytes - snapshotBytesOf(pendingOf(source)) -
-    Math.max(0, source.tail - to);
+    Math.max(0, source.tail - to) - (checkpoint && checkpoint.offset > to ? checkpoint.length : 0);
   return { bytes: bytes + Math.max(0, inherited), overhead };
 }
 

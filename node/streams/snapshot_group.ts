@@ -7,12 +7,10 @@ import {
 import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess, NewObjectName, ObjectGroup } from "../../shard/mod.ts";
 import { type Command, SINCE, withOwnBody } from "../../stream/mod.ts";
+import { askVersion, refuseIfTooNew } from "../routing/command_versions.ts";
 import { retryChange } from "../routing/retry.ts";
 
-/** For each shard, the groups that are known to take small objects. A group never goes back. */
-const TAKING_SMALL = new WeakMap<GroupAccess, Set<number>>();
-
-/** Represents a group while this node, leader or not, stores a StreamSnapshot or a state for it. */
+/** Represents a group while this node, leader or not, stores a snapshot, checkpoint or state in it. */
 export class SnapshotGroup implements ObjectGroup {
   readonly id: number;
   readonly #access: GroupAccess;
@@ -30,18 +28,14 @@ export class SnapshotGroup implements ObjectGroup {
 
   /** Asks the leader, because one of 0.12.0 would take a command with a body for a dry run. */
   async takesSmallObjects(): Promise<boolean | Unavailable> {
-    const known = TAKING_SMALL.getOrInsertComputed(this.#access, () => new Set());
-    if (known.has(this.id)) return true;
-    const version = SINCE.smallObjects;
-    const use = await this.#access.ask(this.id, "command_version", { version, begins: false });
-    if ("unavailable" in use) return use;
-    if (use.used >= version) known.add(this.id);
-    return use.used >= version;
+    const use = await askVersion(this.#access, this.id, SINCE.smallObjects);
+    return "unavailable" in use ? use : use.used >= SINCE.smallObjects;
   }
 
   /** Submits a command, and retries after an unknown outcome. */
-  submit(command: Command): Promise<CommandResult> {
+  async submit(command: Command): Promise<CommandResult> {
     const attempt = () => this.#access.submit(this.id, withOwnBody(command));
-    return retryChange(this.#clock, attempt, isUnknown);
+    return await refuseIfTooNew(this.#access, this.id, command) ??
+      await retryChange(this.#clock, attempt, isUnknown);
   }
 }

@@ -15,16 +15,17 @@ import {
 import { ColdError } from "../../storage/cold/mod.ts";
 import {
   type Body,
+  type Command,
   cutBefore,
   DRY_RUN_OBJECT,
   hasPassedDryRun,
   type ObjectName,
-  type PublishSnapshot,
   type Refusal,
   type StreamFacts,
   type StreamKey,
   type StreamSnapshot,
 } from "../../stream/mod.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
 import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
 import { SnapshotGroup } from "./snapshot_group.ts";
 
@@ -34,7 +35,7 @@ const HOT_PART = 63 / 64;
 const NOT_FOUND = { refused: "stream_not_found" } as const;
 const STORE_UNAVAILABLE: Unavailable = { unavailable: "cold_unavailable" };
 
-/** A StreamSnapshot to publish. */
+/** A StreamSnapshot to publish, or a checkpoint to save. */
 export interface Publication {
   readonly key: StreamKey;
   readonly incarnation: string | undefined;
@@ -47,19 +48,23 @@ export interface Publication {
   readonly digest: string;
   /** Set if it comes from the source of a copy, and so must not wait for subscriptions. */
   readonly isCopied?: boolean | undefined;
+  /** Set for a checkpoint, which deletes no messages. */
+  readonly isCheckpoint?: boolean | undefined;
 }
 
 /** A stream and the StreamSnapshot at its beginning. */
 export interface FoundSnapshot {
   readonly facts: StreamFacts;
   readonly snapshot: StreamSnapshot | undefined;
+  /** Only if it was asked for. */
+  readonly checkpoint: StreamSnapshot | undefined;
   /** The group that has the stream. */
   readonly group: number;
 }
 
 type SnapshotRefusal = { readonly refused: Refusal; readonly facts?: StreamFacts };
 
-/** Publishes and finds StreamSnapshots. */
+/** Stores and finds StreamSnapshots and checkpoints. */
 export class StreamSnapshots {
   /**
    * The largest snapshot that an otherwise empty shard has room for. Without a shared store, a
@@ -95,8 +100,9 @@ export class StreamSnapshots {
     key: StreamKey,
     incarnation: string | undefined,
     touch: boolean,
+    wantsCheckpoint?: true,
   ): Promise<FoundSnapshot | SnapshotRefusal | Unavailable> {
-    const request = { key, from: "now", maxBytes: 0, incarnation, touch } as const;
+    const request = { key, from: "now", maxBytes: 0, incarnation, touch, wantsCheckpoint } as const;
     let group = groupOf(key, this.#access.groupCount);
     let result: ReadResult = await this.#access.read(group, request);
     if ("ok" in result) {
@@ -108,11 +114,11 @@ export class StreamSnapshots {
       if ("ok" in result) return NOT_FOUND;
     }
     if (!("plan" in result)) return result;
-    const { facts, snapshot } = result.plan;
-    return { facts, snapshot, group };
+    const { facts, snapshot, checkpoint } = result.plan;
+    return { facts, snapshot, checkpoint, group };
   }
 
-  /** Reads up to 1 MiB of a snapshot that `find()` has returned. */
+  /** Reads up to 1 MiB of a snapshot or checkpoint that `find()` has returned. */
   async read(
     { group }: FoundSnapshot,
     { number, term, length }: StreamSnapshot,
@@ -123,7 +129,13 @@ export class StreamSnapshots {
     return await this.#access.ask(group, "fetch", { object, offset, length: bytes });
   }
 
-  /** PUT of a snapshot. */
+  /** Deletes the checkpoint that `find()` has returned, or one that has replaced it. */
+  dropCheckpoint(key: StreamKey, { group, facts }: FoundSnapshot): Promise<CommandResult> {
+    const command = { type: "drop_checkpoint", key, incarnation: facts.incarnation } as const;
+    return submitUntilKnown(this.#access, this.#clock, group, command);
+  }
+
+  /** PUT of a snapshot or a checkpoint. */
   async publish(publication: Publication): Promise<Exclude<CommandResult, Moved>> {
     const { key } = publication;
     let result = await this.#publishIn(groupOf(key, this.#access.groupCount), publication);
@@ -177,8 +189,10 @@ export class StreamSnapshots {
   }
 }
 
-function publishOf(publication: Publication, object: ObjectName, body?: Body): PublishSnapshot {
+function publishOf(publication: Publication, object: ObjectName, body?: Body): Command {
   const { key, incarnation, offset, contentType, digest, isCopied } = publication;
-  const byClient = isCopied ? undefined : true;
-  return { type: "publish", key, incarnation, offset, contentType, object, digest, byClient, body };
+  const fields = { key, incarnation, offset, contentType, object, digest, body };
+  return publication.isCheckpoint
+    ? { type: "checkpoint", ...fields }
+    : { type: "publish", ...fields, byClient: isCopied ? undefined : true };
 }

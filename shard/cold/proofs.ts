@@ -4,10 +4,10 @@ import {
   type ColdPiece,
   type ColdRange,
   type Command,
+  type CommandOf,
   type CreateStream,
   type ForkProof,
   type Outcome,
-  type PublishSnapshot,
   withOwnBody,
 } from "../../stream/mod.ts";
 import type { ColdReads } from "./reads.ts";
@@ -28,19 +28,22 @@ type CreateFork = CreateStream & { readonly fork: NonNullable<CreateStream["fork
  * A command whose offset must be a message boundary. If that offset is in cold data, the leader
  * reads the object and attaches a proof to the command.
  */
-export type Provable = CreateFork | PublishSnapshot;
+export type Provable = CreateFork | CommandOf<"publish"> | CommandOf<"checkpoint">;
 type Refusal = Extract<Outcome, { refused: unknown }>;
 
 /**
  * Whether the command may need a proof, read from objects, that its offset is a message boundary.
  */
 export function isProvable(command: Command): command is Provable {
-  return command.type === "create" ? command.fork !== undefined : command.type === "publish";
+  const { type } = command;
+  return type === "create"
+    ? command.fork !== undefined
+    : type === "publish" || type === "checkpoint";
 }
 
 /**
- * Reads objects to prove that the offset in a command (a fork, or the publication of a
- * StreamSnapshot) is a message boundary.
+ * Reads objects to prove that the offset in a command (a fork, a StreamSnapshot or a checkpoint)
+ * is a message boundary.
  */
 export class Proofs {
   readonly #reads: ColdReads;
@@ -117,6 +120,6 @@ function withProof(
   command: Provable,
   found: ForkProof | { readonly incarnation: string },
 ): Provable {
-  if (command.type === "publish") return { ...command, provenIn: found.incarnation };
+  if (command.type !== "create") return { ...command, provenIn: found.incarnation };
   return "anchor" in found ? { ...command, fork: { ...command.fork, proof: found } } : command;
 }

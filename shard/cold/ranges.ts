@@ -28,8 +28,8 @@ export function isCold(result: ReadResult): result is { readonly plan: ColdPlan 
 export function owned(result: ReadResult, omitBytes = false): ReadResult {
   if (!("plan" in result)) return result;
   const { plan } = result;
-  const { facts, from, next, messageEnd, upToDate, snapshot } = plan;
-  const same = { facts, from, next, messageEnd, upToDate, snapshot };
+  const { facts, from, next, messageEnd, upToDate, snapshot, checkpoint } = plan;
+  const same = { facts, from, next, messageEnd, upToDate, snapshot, checkpoint };
   if (!isCold(result)) return { plan: { ...same, slices: plan.slices } };
   const { cold } = result.plan;
   const pieces = omitBytes ? [] : ownPieces(cold.pieces);

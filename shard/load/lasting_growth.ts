@@ -81,6 +81,8 @@ export function refusedFrom(state: GroupState, command: Command): number {
       const adds = "waits" in plan && plan.waits && pendingOf(plan.stream).length < 2;
       return adds ? FULLNESS.fullest : Infinity;
     }
+    case "checkpoint":
+      return state.streams.get(command.key)?.rare?.checkpoint ? Infinity : FULLNESS.fullest;
     case "store_state":
       return state.streams.get(command.key)?.rare?.folded ? Infinity : FULLNESS.fullest;
     default:

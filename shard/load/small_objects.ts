@@ -37,11 +37,12 @@ export function smallObjectGrowth(state: GroupState, command: Command): number {
 /** Returns undefined if the command will be refused. */
 function replacedBy(
   state: GroupState,
-  command: Extract<Command, { type: "publish" | "store_state" }>,
+  command: Extract<Command, { type: "publish" | "checkpoint" | "store_state" }>,
 ): Replaced | undefined {
   const stream = state.streams.get(command.key);
   if (stream === undefined) return undefined;
-  const { snapshot, folded, spare } = stream.rare ?? {};
+  const { snapshot, folded, spare, checkpoint } = stream.rare ?? {};
+  if (command.type === "checkpoint") return { stream, position: 0, objects: [checkpoint] };
   if (command.type === "store_state") {
     return state.folds.of(stream)?.settings.trims && !command.isUnused
       ? { stream, position: command.position, objects: [snapshot, folded?.stored] }

@@ -76,7 +76,16 @@ const readRequest = {
   refuseIfCompacted: optional(flag),
   touch: flag,
   skipColdFetch: optional(flag),
+  wantsCheckpoint: optional(flag),
 };
+
+const streamSnapshot = record({
+  ...snapshot,
+  number: uint,
+  term: uint,
+  length: uint,
+  digest: text,
+});
 
 const plan = record({
   facts: streamFacts,
@@ -84,9 +93,8 @@ const plan = record({
   next: uint,
   messageEnd: optional(uint),
   upToDate: flag,
-  snapshot: optional(
-    record({ ...snapshot, number: uint, term: uint, length: uint, digest: text }),
-  ),
+  snapshot: optional(streamSnapshot),
+  checkpoint: optional(streamSnapshot),
   bytes: byteString,
   cold: optional(coldReadField),
 });
@@ -114,9 +122,10 @@ export const READ_QUESTIONS = {
         if (!("plan" in result)) return result;
         // Copy the fields one by one: some plans inherit them from a prototype, and the encoder
         // skips inherited fields.
-        const { slices, facts, from, next, messageEnd, upToDate, snapshot, cold } = result.plan;
+        const { slices, facts, from, next, messageEnd, upToDate, snapshot, checkpoint, cold } =
+          result.plan;
         const bytes = joinSlices(slices);
-        const same = { facts, from, next, messageEnd, upToDate, snapshot };
+        const same = { facts, from, next, messageEnd, upToDate, snapshot, checkpoint };
         return { plan: { ...same, bytes, cold: cold && packColdRead(cold) } };
       },
       unpack(sent: unknown): ReadResult {

@@ -21,6 +21,7 @@ import {
   rareOf,
   type SpareState,
   type Stream,
+  updateSize,
 } from "../stream.ts";
 import type { Slice, StreamKey } from "../types.ts";
 import { type CutRefusal, proveCut } from "../write/fork_cut.ts";
@@ -458,6 +459,17 @@ export class ColdState {
     rareOf(stream).spare = spare;
     if (spare !== undefined) this.objects.refer(spare.number, spare.length, true);
     if (old !== undefined) this.objects.drop(old.number, old.length, this.state.stampMs);
+  }
+
+  /** Sets or removes a stream's checkpoint. */
+  setCheckpoint(stream: Stream, checkpoint: StreamSnapshot | undefined): void {
+    const old = stream.rare?.checkpoint;
+    if (old === checkpoint) return;
+    this.state.exportHook?.preserve(stream);
+    rareOf(stream).checkpoint = checkpoint;
+    if (checkpoint !== undefined) this.objects.refer(checkpoint.number, checkpoint.length, true);
+    if (old !== undefined) this.objects.drop(old.number, old.length, this.state.stampMs);
+    updateSize(stream);
   }
 
   /** Appends `range` to a stream's cold ranges, and counts it as a reference to its object. */

@@ -77,6 +77,7 @@ function applyBeginCopy(state: GroupData, command: CommandOf<"begin_copy">): Out
   const object = base && adoptObject(state, base.object, command.body);
   if (base !== undefined && object === undefined) return { ok: "condemned" };
   state.exportHook?.preserve(stream);
+  state.cold.setCheckpoint(stream, undefined);
   state.setInput(stream, COPY_INPUT, copyText(progress));
   if (position > 0) {
     stream.log = StreamLog.from(position);

@@ -46,6 +46,8 @@ export function noteChanges(state: GroupData, command: Command): void {
     case "promote":
       return; // These note their streams themselves.
     case "trim":
+    case "checkpoint":
+    case "drop_checkpoint":
     case "link":
     case "place":
     case "forget":

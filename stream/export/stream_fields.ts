@@ -79,7 +79,7 @@ const fork = {
   lifetimeInherited: flag,
   inheritedBytes: number,
 } satisfies TypesOf<Omit<ForkOrigin, "source"> & { source: string }>;
-const pendingSnapshot = {
+const unnamedSnapshot = {
   offset: number,
   contentType: text,
   number,
@@ -87,7 +87,7 @@ const pendingSnapshot = {
   digest: text,
 } satisfies TypesOf<Omit<WithoutTerm<StreamSnapshot>, "fold">>;
 const snapshot = {
-  ...pendingSnapshot,
+  ...unnamedSnapshot,
   fold: since(23, optional(text)),
 } satisfies TypesOf<WithoutTerm<StreamSnapshot>>;
 type FlatFold = Omit<StreamFold, "settings"> & StreamFold["settings"];
@@ -194,11 +194,16 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
   hasDefaultTtl: stored(since(16, optional(flag))),
   beforeDeliveries: stored(since(16, optional(group({ ms: number, tail: number })))),
   pending: converted(
-    since(23, optional(list(group(pendingSnapshot)))),
+    since(23, optional(list(group(unnamedSnapshot)))),
     (rare) => rare.pending,
     (rare, pending, { state }) => rare.pending = pending?.map((one) => withTerm(state, one)),
   ),
   replacedBy: stored(since(24, optional(group(producer)))),
+  checkpoint: converted(
+    since<WithoutTerm<StreamSnapshot> | undefined>(24, optional(group(unnamedSnapshot))),
+    (rare) => rare.checkpoint,
+    (rare, checkpoint, { state }) => rare.checkpoint = checkpoint && withTerm(state, checkpoint),
+  ),
   producers: following(({ producers }, commandVersion) =>
     producers && recordsOf("producers", {}, producers.inOrder(commandVersion))
   ),
@@ -270,7 +275,7 @@ export interface StreamReferences {
   readonly source: string | undefined;
   /** Name of the stream's own fold, which can be the digest of a module. */
   readonly fold: string | undefined;
-  /** Numbers of the objects that contain the stream's snapshots and fold states. */
+  /** Numbers of the objects that contain the stream's snapshots, checkpoint and fold states. */
   readonly objects: readonly number[];
 }
 
@@ -280,7 +285,8 @@ const REFERRING = {
   snapshot: optional(group(snapshot)),
   folded: optional(group(storedState)),
   spare: optional(group(spareState)),
-  pending: optional(list(group(pendingSnapshot))),
+  pending: optional(list(group(unnamedSnapshot))),
+  checkpoint: optional(group(unnamedSnapshot)),
 };
 
 /** Returns what the record of a stream refers to. @throws Error if it is damaged */
@@ -290,7 +296,7 @@ export function referencesOf(record: unknown[]): StreamReferences {
     index: number.read(STREAM.item(record, 1, "index")),
     source: REFERRING.fork.read(RARE.item(rare, 0, "fork"))?.source,
     fold: REFERRING.fold.read(RARE.item(rare, 0, "fold"))?.fold,
-    objects: (["snapshot", "folded", "spare", "pending"] as const)
+    objects: (["snapshot", "folded", "spare", "pending", "checkpoint"] as const)
       .flatMap<{ number: number }>((name) => REFERRING[name].read(RARE.item(rare, 0, name)) ?? [])
       .map(({ number }) => number),
   };

@@ -43,6 +43,8 @@ function keysOf(command: Command): readonly (StreamKey | undefined)[] {
     case "unlink":
     case "forget_unlink":
     case "publish":
+    case "checkpoint":
+    case "drop_checkpoint":
       return [command.key, finalKeyOf(command.key)];
     case "create":
       return [command.key, finalKeyOf(command.key), command.fork?.source];

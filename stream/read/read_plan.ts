@@ -39,6 +39,8 @@ export interface ReadPlan {
   readonly upToDate: boolean;
   /** The StreamSnapshot at the start of the stream, or undefined without one. */
   readonly snapshot: StreamSnapshot | undefined;
+  /** The stream's checkpoint, if it has one and the read asks for it. */
+  readonly checkpoint?: StreamSnapshot | undefined;
 }
 
 /** A part of a stream's range in an object. */

@@ -14,6 +14,7 @@ import { factsOf } from "../stream.ts";
 import { copyText } from "../text.ts";
 import { applyAppend } from "./append.ts";
 import { applyIntend, applySet, applySettle } from "./bucket_commands.ts";
+import { applyCheckpoint, applyDropCheckpoint } from "./checkpoints.ts";
 import type { WRITE_COMMANDS } from "./commands.ts";
 import { applyCreate } from "./create.ts";
 import { applyDelete, applyExpire, applyTouch } from "./lifecycle.ts";
@@ -50,6 +51,8 @@ export const WRITE_HANDLERS: Handlers<typeof WRITE_COMMANDS> = {
   stage: applyStage,
   publish: applyPublish,
   promote: applyPromote,
+  checkpoint: applyCheckpoint,
+  drop_checkpoint: applyDropCheckpoint,
   retain: applyRetain,
   trim: applyTrim,
 };

@@ -303,6 +303,24 @@ export const WRITE_COMMANDS = {
    */
   promote: command(58, {}, { cuts }),
 
+  /**
+   * Stores a checkpoint, with the fields of `publish`. It isn't a flag of that command, which an
+   * older leader would ignore, and so delete the messages. Since version 24.
+   */
+  checkpoint: command(59, {
+    key,
+    offset: uint,
+    contentType: text,
+    object: inline(objectName),
+    digest: text,
+    incarnation: optional(text),
+    provenIn: optional(text),
+    body: bytes,
+  }),
+
+  /** Deletes the checkpoint of a stream. Since version 24. */
+  drop_checkpoint: command(60, { key, incarnation: optional(text) }),
+
   /** Changes the retention limits of a stream. 0 removes a limit. */
   retain: command(43, { key, incarnation: optional(text), retention }),
 

@@ -298,7 +298,9 @@ function inherit(
   };
   rareOf(stream).earliest = earliestOf(cut.source);
   stream.gaps = gapsOfFork(cut.source.gaps, cut.end, state.recoveries.number);
-  state.cold.setSnapshot(stream, cut.source.rare?.snapshot);
+  const { snapshot, checkpoint } = rareOf(cut.source);
+  state.cold.setSnapshot(stream, snapshot);
+  if (checkpoint && checkpoint.offset <= cut.end) state.cold.setCheckpoint(stream, checkpoint);
   const inherited = cut.end === 0 ? undefined : cut.source.log;
   if (inherited !== undefined) state.cold.inherit(stream, inherited, cut.end);
   updateSize(stream);

@@ -1,8 +1,8 @@
 /**
- * The commands for StreamSnapshots that need no log entry.
+ * The commands for StreamSnapshots and checkpoints that need no log entry.
  *
  * Before a large snapshot is stored, a _dry run_ checks whether it could be published. That is a
- * `publish` with neither an object nor a body.
+ * command with neither an object nor a body.
  *
  * @module
  */
@@ -10,6 +10,7 @@
 import type { Command, ObjectName } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
+import { planCheckpoint } from "./checkpoints.ts";
 import { planPublish } from "./snapshot_commands.ts";
 
 /** The object of a dry run. No object can have its number. */
@@ -31,8 +32,11 @@ export function hasPassedDryRun(result: object): boolean {
  * run that passes, or a small snapshot that can't be published as it is. The state must be current.
  */
 export function outcomeWithoutEntry(state: GroupData, command: Command): Outcome | undefined {
-  if (command.type !== "publish" || command.object.number > 0) return undefined;
-  const plan = planPublish(state, command);
+  if (command.type !== "publish" && command.type !== "checkpoint") return undefined;
+  if (command.object.number > 0) return undefined;
+  const plan = command.type === "publish"
+    ? planPublish(state, command)
+    : planCheckpoint(state, command);
   if (command.body !== undefined) return "waits" in plan ? undefined : plan;
   return "waits" in plan ? DRY_RUN_PASSED : undefined;
 }

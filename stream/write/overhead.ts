@@ -48,9 +48,10 @@ function writerBytes({ producers, lastStreamSeq, closedBy, replacedBy, copy }: R
   return bytes + copy.note.length;
 }
 
-function stateBytes({ snapshot, folded, spare, pending }: RareParts): number {
+function stateBytes({ snapshot, folded, spare, pending, checkpoint }: RareParts): number {
   const types = pending?.reduce((sum, { contentType }) => sum + contentType.length, 0) ?? 0;
-  return types + (snapshot?.contentType.length ?? 0) + (folded?.stored?.length ?? 0) +
+  return types + (snapshot?.contentType.length ?? 0) + (checkpoint?.contentType.length ?? 0) +
+    (folded?.stored?.length ?? 0) +
     (folded?.failure?.detail.length ?? 0) + (spare?.length ?? 0);
 }
 

@@ -100,6 +100,7 @@ function deleteBefore(state: GroupData, stream: Stream, to: number): void {
     state.cold.setSnapshot(stream, undefined);
     rare.snapshot = undefined;
   }
+  state.cold.setCheckpoint(stream, undefined);
   rare.earliest = to;
   updateSize(stream);
   state.cold.trimUpwards(stream);

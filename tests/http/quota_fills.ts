@@ -125,6 +125,12 @@ export const FILLS: Readonly<Record<string, string | Readonly<Record<string, Fil
       await user.send("PUT", own(n), TEXT, DATA);
       await user.send("PUT", `${own(n)}/snapshot/${END}`, TEXT, DATA);
     }),
+    "forks of a checkpoint": each(DATA, async (user, n) => {
+      user.unlisted.push(`${own(n)}/checkpoint`);
+      if (n > 0) return await user.send("PUT", own(n), forkOf(0));
+      await user.send("PUT", own(n), TEXT);
+      await user.send("PUT", `${own(n)}/checkpoint/${formatOffset(0)}`, TEXT, DATA);
+    }),
     "deleted sources of empty forks": each(DATA, async (user, n) => {
       await user.send("PUT", own(n), TEXT, DATA);
       await user.send("PUT", own(`${n}a`), { ...forkOf(n), "stream-fork-offset": formatOffset(0) });
@@ -164,6 +170,9 @@ export const FILLS: Readonly<Record<string, string | Readonly<Record<string, Fil
         "content-type": `text/plain;a=${ID}${ID}`,
       }, "x");
     }),
+  },
+  "PUT /{bucket}/{stream}/checkpoint/{offset}": {
+    "checkpoints": toNew(DATA, "PUT", `/checkpoint/${formatOffset(0)}`, TEXT, DATA, "/checkpoint"),
   },
   "PUT /{bucket}": "is for those who manage the bucket, and so set its quotas",
   "POST /{bucket}/{stream}/later": {

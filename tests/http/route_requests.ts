@@ -51,6 +51,7 @@ const LATER = { ...TEXT, "stream-delay": "3600", "stream-message-key": "reminder
 const CLOSE = { ...TEXT, "stream-closed": "true" };
 const STREAM = "/orders/1";
 const SNAPSHOT = `${STREAM}/snapshot/${PARTS["{offset}"]}`;
+const CHECKPOINT = `${STREAM}/checkpoint/${PARTS["{offset}"]}`;
 const DRAFT = `${STREAM}/copy-draft`;
 const DOCUMENT = "/v1/yjs/orders/docs/1";
 const SUBSCRIPTION = "/v1/stream/__ds/subscriptions/packer";
@@ -74,6 +75,7 @@ const without = (path: string) => (node: GuardedNode) => node.prepare("DELETE", 
 const withWaiting = (node: GuardedNode) => node.prepare("POST", STREAM, LATER, "x");
 const withDraft = (node: GuardedNode) => node.prepare("PUT", DRAFT, JSON_TYPE);
 const withSnapshot = (node: GuardedNode) => node.prepare("PUT", SNAPSHOT, TEXT, "a");
+const withCheckpoint = (node: GuardedNode) => node.prepare("PUT", CHECKPOINT, TEXT, "a");
 
 async function withEmpty(node: GuardedNode): Promise<void> {
   await node.prepare("DELETE", STREAM);
@@ -223,6 +225,9 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   "GET /{bucket}/{stream}/snapshot/{offset}": only({ before: withSnapshot }),
   "PUT /{bucket}/{stream}/snapshot/{offset}": only({ headers: TEXT, body: "long" }),
   "DELETE /{bucket}/{stream}/snapshot/{offset}": only({ status: 404 }),
+  "GET /{bucket}/{stream}/checkpoint": only({ before: withCheckpoint }),
+  "DELETE /{bucket}/{stream}/checkpoint": only({ before: withCheckpoint }),
+  "PUT /{bucket}/{stream}/checkpoint/{offset}": only({ headers: TEXT, body: "long" }),
   "GET /{bucket}/{stream}/bootstrap": only({ before: withSnapshot }),
   "GET /": only(),
   "GET /{bucket}/streams": only({ query: "limit=10" }),
