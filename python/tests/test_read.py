@@ -14,6 +14,7 @@ from ursula import (
     StreamNotFoundError,
     StreamReplacedError,
     StreamTruncatedError,
+    Ursula,
     UrsulaError,
 )
 
@@ -83,6 +84,29 @@ async def test_a_snapshot_replaces_messages(ursula: AsyncUrsula, bucket: str) ->
     assert not await stream.publish_snapshot({}, offsets[1])
     with pytest.raises(StreamReplacedError):
         await stream.publish_snapshot({}, offsets[4], incarnation="other")
+
+
+def test_a_checkpoint_keeps_the_messages(plain: Ursula, bucket: str) -> None:
+    stream = plain.stream(f"{bucket}/a/b")
+    stream.create()
+
+    def load() -> list[object]:
+        seen: list[object] = []
+        seen.extend(stream.read(start="checkpoint", on_snapshot=seen.append, live=False))
+        return seen
+
+    assert stream.save_checkpoint([], f"{0:020}")
+    first, second = stream.append_batch([1, 2]), stream.append(3)
+    assert load() == [[], 1, 2, 3]
+    assert stream.save_checkpoint(b"\xff", first)
+    assert load() == [b"\xff", 3]
+    assert stream.save_checkpoint(6, second)
+    assert not stream.save_checkpoint(3, first)
+    with pytest.raises(UrsulaError, match="snapshot_ignored"):
+        next(stream.read(start="checkpoint"))
+    assert (load(), list(stream.read(live=False))) == ([6], [1, 2, 3])
+    assert [stream.delete_checkpoint(), stream.delete_checkpoint()] == [True, False]
+    assert load() == [1, 2, 3]
 
 
 async def test_a_reader_is_told_of_messages_that_were_too_old(

@@ -75,7 +75,7 @@ class StreamInfo:
     seq: str | None
     """The most recent `seq` that an append has set."""
     snapshot_offset: str | None
-    pending_snapshot_offset: str | None
+    pending_snapshot_offset: str | None = None
     """The offset of a snapshot that waits for a subscription. Readers don't get it yet."""
     ttl: timedelta | None
     expires_at: datetime | None

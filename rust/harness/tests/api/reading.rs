@@ -5,6 +5,7 @@ use std::{
 
 use futures::stream;
 use serde_json::{Value, json};
+use ursula_client::Event;
 
 use super::{mock::*, *};
 
@@ -112,5 +113,20 @@ async fn a_reader_fetches_nothing_ahead_of_a_slow_consumer() -> Result<()> {
         tokio::time::sleep(Duration::from_millis(50)).await;
         assert_eq!(END.load(Relaxed), 2 * count);
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_binary_checkpoint_starts_a_live_reader_and_keeps_the_messages() -> Result<()> {
+    let numbers = created::<u32>().await;
+    let end = numbers.append(1).await?;
+    assert!(numbers.save_checkpoint_bytes(vec![0xff], &end).await?);
+    let mut events = numbers.read().start_at_checkpoint().await?.events();
+    let Some(Event::Snapshot(state)) = events.try_next().await? else { panic!("no checkpoint") };
+    assert_eq!((&*state.data, &state.position), (&[0xff][..], &end));
+    assert!(matches!(events.try_next().await?, Some(Event::UpToDate)));
+    numbers.append(2).await?;
+    assert!(matches!(events.try_next().await?, Some(Event::Message(2))));
+    assert_eq!(content(&numbers).await, [1, 2]);
     Ok(())
 }
