@@ -70,30 +70,40 @@ const LOAD = `
 const code = URL.createObjectURL(new Blob([url.code], { type: "text/javascript" }));
 const { Ursula } = await import(code);
 let count = 0;
+const onSnapshot = (all) => count = all.length;
 const stream = new Ursula(url.server, { token: url.token }).stream(url.name);
-for await (const _ of stream.open({ live: false, onSnapshot: (all) => count = all.length })) count++;
+for await (const _ of stream.open({ from: url.from, live: false, onSnapshot })) count++;
 return count;
 `;
 
-for (const token of [undefined, TOKENS.valid]) {
-  const name = `a browser ${token ? "with" : "without"} a token revalidates a large snapshot`;
+const REVALIDATED = [
+  { what: "snapshot", token: undefined },
+  { what: "snapshot", token: TOKENS.valid },
+  { what: "checkpoint", token: undefined },
+  { what: "checkpoint", token: TOKENS.valid },
+];
+
+for (const { what, token } of REVALIDATED) {
+  const from = what === "checkpoint" ? what : undefined;
+  const name = `a browser ${token ? "with" : "without"} a token revalidates a large ${what}`;
   Deno.test(name, browserOptions, async () => {
     await using resources = new AsyncDisposableStack();
     const server = token ? (await openServer(resources)).url : url,
       name = `loads/${crypto.randomUUID()}`;
     const stream = new Ursula(server, { token }).stream(name);
     await stream.create();
-    await stream.publishSnapshot(LARGE, (await stream.append(0)).offset);
+    const { offset } = await stream.append(0);
+    await stream[from ? "saveCheckpoint" : "publishSnapshot"](LARGE, offset);
     await stream.append(1);
     const statuses: number[] = [];
     await using proxy = await HttpProxy.start(server, async (request, forward) => {
       const response = await forward(request);
-      const isDownload = request.method === "GET" && request.path.includes("/snapshot/");
+      const isDownload = request.method === "GET" && request.path.includes(`/${what}`);
       if (isDownload) statuses.push(response.status);
       return response;
     });
     await using page = await openSharedPage();
-    const plan = { code: await bundledClient(), server: proxy.url, token, name };
+    const plan = { code: await bundledClient(), server: proxy.url, token, name, from };
     for (const later of [1, 2, 3]) {
       assert.equal(await page.evaluate(LOAD, plan), LARGE.length + later);
       await stream.append(1);

@@ -8,10 +8,15 @@ import { WITH_ANY_FETCH, WITH_STREAMS, WITHOUT_STREAMS } from "./expo/checks.ts"
 import { openOtherServer } from "./expo/other_server.ts";
 import { inProcess } from "./launchers/process.ts";
 import { runScenarios } from "./runner.ts";
+import { checkpointLoad } from "./scenarios/checkpoints.ts";
 import { SCENARIOS } from "./scenarios/mod.ts";
 import { firstLoads } from "./scenarios/snapshots.ts";
 
-const FIRST_LOADS = firstLoads(true).map((one) => ({ ...one, name: `snapshots: ${one.name}` }));
+const CHECKPOINT_LOAD = checkpointLoad(true);
+const FIRST_LOADS = [
+  ...firstLoads(true).map((one) => ({ ...one, name: `snapshots: ${one.name}` })),
+  { ...CHECKPOINT_LOAD, name: `checkpoints: ${CHECKPOINT_LOAD.name}` },
+];
 /** An app has no `crypto` to verify a webhook, and can't receive one. */
 const FOR_APPS = SCENARIOS.filter(({ name }) => !/webhook/.test(name))
   .map((scenario) => FIRST_LOADS.find(({ name }) => name === scenario.name) ?? scenario);

@@ -21,6 +21,8 @@ export type Feature =
   /** Readers share a response of `/__ursula/live`. */
   | "shared reads"
   | "signals"
+  /** A reader that expects a snapshot has a gap if retention has cut the beginning. */
+  | "state readers"
   /** A program can cancel one wait for a batch, and keep its reader. */
   | "timed waits"
   | "workers";
@@ -52,7 +54,7 @@ export interface Target {
 
 /** How to read. A reader emits a `batch` for each batch, and a `wait` for each reason to wait. */
 export interface ReadSettings {
-  /** An offset, or `state`. By default, the beginning. */
+  /** An offset, `state` or `checkpoint`. By default, the beginning. */
   readonly from?: string;
   /** @default true */
   readonly live?: boolean;
@@ -178,12 +180,14 @@ export type Command =
   | { op: "appendSource"; messages: readonly unknown[]; fails?: boolean } & Target
   /** Returns the offset after each message. */
   | { op: "appendBatch"; messages: readonly unknown[] } & Target
+  /** Appends a conditional batch. Returns the offset after its last message. */
+  | { op: "appendAtomically"; messages: readonly unknown[]; ifMatch: string } & Target
   | { op: "read" } & Target & ReadSettings
   /**
    * Reads single messages to the end of the stream, or of those that `pattern` matches, and emits
    * them in batches of any offset. With `onGap`, it emits one with `skipped`, and continues.
    */
-  | { op: "loop"; from?: string; pattern?: string; onGap?: boolean } & Target
+  | { op: "loop"; from?: string; pattern?: string; onGap?: boolean; snapshots?: boolean } & Target
   /** Reads from the offsets in `positions`, and other streams from the beginning or from `now`. */
   | {
     op: "follow";
@@ -200,8 +204,17 @@ export type Command =
   /** Sets a fold, by default `json-merge-patch`. */
   | { op: "setFold"; builtin?: "latest-by-key"; replace?: boolean; discardState?: boolean } & Target
   | { op: "deleteFold"; discardState?: boolean } & Target
-  /** Returns whether the snapshot was stored. */
-  | { op: "publishSnapshot"; state: unknown; offset: string; incarnation?: string } & Target
+  /** Returns whether the state was stored. */
+  | {
+    op: "publishSnapshot" | "saveCheckpoint";
+    state: unknown;
+    offset: string;
+    incarnation?: string;
+  } & Target
+  /** Returns whether there was a checkpoint. */
+  | { op: "deleteCheckpoint" } & Target
+  /** Returns the offset of the pending snapshot in the stream's information, or null. */
+  | { op: "pendingSnapshot" } & Target
   /** Schedules a message for an hour later. */
   | { op: "schedule"; message: unknown; key: string } & Target
   /** Returns the keys of the scheduled messages. */

@@ -39,6 +39,7 @@ export const FEATURES: readonly Feature[] = [
   "scheduled messages",
   "shared reads",
   "signals",
+  "state readers",
   "workers",
 ];
 const HOUR_MS = 3_600_000;
@@ -171,7 +172,8 @@ export class TypeScriptDriver {
       const reader = this.#client.follow(pattern, { ...options, positions });
       for await (const { message } of reader) emitBatch([message]);
     } else {
-      const reader = this.#stream(command).open({ ...options, from });
+      const onSnapshot = command.snapshots ? () => {} : undefined;
+      const reader = this.#stream(command).open({ ...options, from, onSnapshot });
       for await (const message of reader) emitBatch([message]);
     }
   }
@@ -225,6 +227,10 @@ async function runOnStream(
       return void await stream.append(sourceOf(command.messages, command.fails), { signal });
     case "appendBatch":
       return (await stream.appendBatch(command.messages, { signal })).map(({ offset }) => offset);
+    case "appendAtomically": {
+      const { messages, ifMatch } = command;
+      return (await stream.appendBatch(messages, { ifMatch, signal })).at(-1)?.offset;
+    }
     case "read": {
       const { from, live, maxBytes, snapshots } = command;
       const onSnapshot = snapshots ? () => {} : undefined;
@@ -241,10 +247,15 @@ async function runOnStream(
     }
     case "deleteFold":
       return void await stream.fold.delete({ discardState: command.discardState, signal });
-    case "publishSnapshot": {
+    case "publishSnapshot":
+    case "saveCheckpoint": {
       const { state, offset, incarnation } = command;
-      return stream.publishSnapshot(state, offset, { incarnation, signal });
+      return stream[command.op](state, offset, { incarnation, signal });
     }
+    case "deleteCheckpoint":
+      return stream.deleteCheckpoint({ signal });
+    case "pendingSnapshot":
+      return (await stream.info({ signal }))?.pendingSnapshotOffset;
     case "schedule": {
       const { message, key } = command;
       return void await stream.append(message, { delayMs: HOUR_MS, key, signal });

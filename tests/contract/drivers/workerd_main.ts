@@ -9,7 +9,7 @@ new Ursula("http://127.0.0.1").stream("never/used");
 
 /** Keeps the client and its stream objects from one invocation to the next. */
 const driver = new TypeScriptDriver(
-  ["append batch", "follow", "invocations", "json text", "listings"],
+  ["append batch", "follow", "invocations", "json text", "listings", "state readers"],
 );
 
 export default {

@@ -4,25 +4,34 @@ import assert from "node:assert/strict";
 import { pass } from "../faults.ts";
 import { startWorker } from "../jobs.ts";
 import { anyRequest } from "../network.ts";
-import type { Scenario } from "../scenario.ts";
+import { forEach, type Scenario } from "../scenario.ts";
 import { Mailer } from "../services.ts";
 
 export const ARGUMENTS: Scenario[] = [
-  {
-    name: "the offset of a snapshot can't name another stream or add a parameter",
-    everyRuntime: true,
-    async run({ client, server, bucket, stream }) {
-      await server.create(stream, [1]);
-      const [end] = await server.create(`${bucket}/other`, [2]);
-      const offsets = [`../../other/snapshot/${end}`, `..\\..\\other`, `${end}?a`, `${end}#`, ".."];
-      for (const offset of offsets) {
-        const call = client.start({ op: "publishSnapshot", stream, state: "state", offset });
-        assert.ok((await call.ended()).error, `${offset} was accepted`);
-      }
-      assert.deepEqual(await server.messages(stream), [1]);
-      assert.deepEqual(await server.messages(`${bucket}/other`), [2]);
-    },
-  },
+  ...forEach(
+    { snapshot: "publishSnapshot", checkpoint: "saveCheckpoint" } as const,
+    (what, op) => ({
+      name: `the offset of a ${what} can't name another stream or add a parameter`,
+      everyRuntime: true,
+      async run({ client, server, bucket, stream }) {
+        await server.create(stream, [1]);
+        const [end] = await server.create(`${bucket}/other`, [2]);
+        const offsets = [
+          `../../other/snapshot/${end}`,
+          `..\\..\\other`,
+          `${end}?a`,
+          `${end}#`,
+          "..",
+        ];
+        for (const offset of offsets) {
+          const call = client.start({ op, stream, state: "state", offset });
+          assert.ok((await call.ended()).error, `${offset} was accepted`);
+        }
+        assert.deepEqual(await server.messages(stream), [1]);
+        assert.deepEqual(await server.messages(`${bucket}/other`), [2]);
+      },
+    }),
+  ),
   {
     name: "a value that would split its header is refused without a request",
     async run({ client, network, server, stream }) {

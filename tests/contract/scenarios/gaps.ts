@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import type { Call } from "../call.ts";
 import { delay, dropRequest } from "../faults.ts";
-import { anyRequest } from "../network.ts";
+import { anyRequest, type Match } from "../network.ts";
+import type { Feature } from "../protocol.ts";
 import { MANY, READER_KINDS } from "../readers.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { JSON_TYPE, OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
@@ -56,6 +57,17 @@ const STARTS = {
   "the beginning": { from: () => undefined, hasGap: false },
 };
 
+/** Too long for the first response of a load. */
+const LONG = "x".repeat(100_000);
+const plainReads: Match = ({ method, query }) => method === "GET" && query.includes("offset=");
+
+/** When retention cuts a stream, relative to its load. */
+const CUTS = {
+  "no gap without a cut": { cut: "never", expected: [] },
+  "one gap after a cut": { cut: "before", expected: ["GAP"] },
+  "one gap if it is cut during the load": { cut: "during", expected: ["GAP"] },
+};
+
 export const GAPS: Scenario[] = [
   ...forEach(
     STARTS,
@@ -67,11 +79,14 @@ export const GAPS: Scenario[] = [
           await server.expire(stream);
           const bytes = type === TEXT_TYPE;
           const read = { op: "read", stream, bytes, from: from(offsets), live: false } as const;
+          const features = await client.run({ op: "features" }) as Feature[];
+          const needsStart = !read.from && features.includes("state readers");
           async function assertHistory(messages: string[]) {
             for (const settings of [{}, { snapshots: true }, { maxBytes: 1 }]) {
               const reader = client.start({ ...read, ...settings });
               await reader.succeeds();
-              assert.deepEqual(history(reader), hasGap ? ["GAP", ...messages] : messages);
+              const isTold = hasGap || (needsStart && settings.snapshots);
+              assert.deepEqual(history(reader), isTold ? ["GAP", ...messages] : messages);
             }
           }
           await assertHistory([]);
@@ -101,6 +116,40 @@ export const GAPS: Scenario[] = [
       await assertLoops([]);
       await server.append(stream, "c");
       await assertLoops(["c"]);
+    },
+  })),
+  {
+    name: "a loop that builds a state fails at a cut beginning, unless the program handles it",
+    needs: ["state readers"],
+    async run({ client, server, stream }) {
+      await server.create(stream, ["a"]);
+      await server.expire(stream);
+      await server.append(stream, "b");
+      const loop = { op: "loop", stream, snapshots: true } as const;
+      await client.start(loop).fails({ code: "messages_skipped" });
+      const continuing = client.start({ ...loop, onGap: true });
+      await continuing.succeeds();
+      assert.deepEqual(history(continuing), ["GAP", "b"]);
+    },
+  },
+  ...forEach(CUTS, (when, { cut, expected }) => ({
+    name: `a reader that builds a state of a long stream has ${when}`,
+    needs: ["state readers"],
+    async run({ client, network, server, stream }) {
+      await server.create(stream, [LONG]);
+      async function expire(): Promise<void> {
+        await server.expire(stream);
+        await server.append(stream, LONG);
+      }
+      if (cut === "before") await expire();
+      if (cut === "during") {
+        network.inject(plainReads, (request, forward) => expire().then(() => forward(request)), 1);
+      }
+      for (const maxBytes of [1_000, undefined]) {
+        const reader = client.start({ op: "read", stream, snapshots: true, live: false, maxBytes });
+        await reader.succeeds();
+        assert.deepEqual(history(reader), [...expected, LONG]);
+      }
     },
   })),
   {
@@ -215,7 +264,9 @@ export const GAPS: Scenario[] = [
       const [first = "", second = ""] = await server.create(stream, ["a", "b"]);
       const publish = (offset: string, state: string) =>
         client.run({ op: "publishSnapshot", stream, state, offset });
+      assert.equal(await client.run({ op: "pendingSnapshot", stream }), null);
       assert.deepEqual([await publish(second, "ab"), await publish(second, "ab")], [true, true]);
+      assert.equal(await client.run({ op: "pendingSnapshot", stream }), second);
       assert.deepEqual([await publish(second, "x"), await publish(first, "a")], [false, false]);
       assert.deepEqual(await server.messages(stream), ["a", "b"]);
     },

@@ -10,6 +10,8 @@ import { ARGUMENTS } from "./arguments.ts";
 import { BUCKETS } from "./buckets.ts";
 import { CACHES } from "./caches.ts";
 import { CALLERS } from "./callers.ts";
+import { CHECKPOINTS } from "./checkpoints.ts";
+import { CONDITIONS } from "./conditions.ts";
 import { CRASHES } from "./crashes.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
 import { FOLDS } from "./folds.ts";
@@ -51,6 +53,8 @@ const GROUPS = {
   lineage: LINEAGE,
   gaps: GAPS,
   snapshots: SNAPSHOTS,
+  checkpoints: CHECKPOINTS,
+  conditions: CONDITIONS,
   reads: READS,
   callers: CALLERS,
   caches: CACHES,

@@ -80,6 +80,9 @@ const KINDS: Record<string, Kind> = {
       { op: "unschedule", stream, key: "key" },
       { op: "signal", stream, channel: "state", message: 1 },
       { op: "last", stream, count: 5 },
+      { op: "saveCheckpoint", stream, state: { a: 1 }, offset: "8".padStart(20, "0") },
+      { op: "deleteCheckpoint", stream },
+      { op: "read", stream, live: false, from: "checkpoint" },
       { op: "publishSnapshot", stream, state: { a: 1 }, offset: "8".padStart(20, "0") },
       { op: "read", stream, live: false, snapshots: true },
       { op: "close", stream },
@@ -164,11 +167,12 @@ function straysIn(steps: readonly Step[], kind: Kind, name: string): string[] {
   );
 }
 
-/** Describes each result that differs from that for a plain name. */
+/** Describes each result that differs from `plain`, which has the steps that weren't refused. */
 function differencesIn(steps: readonly Step[], plain: readonly Step[]): string[] {
+  const usual = [...plain];
   return steps.flatMap(({ op, isRefused, result }) => {
     if (isRefused) return NEVER_REFUSED.includes(op) ? `${op} was refused` : [];
-    const expected = plain.find((step) => step.op === op)?.result;
+    const expected = usual.shift()?.result;
     return isDeepStrictEqual(result, expected)
       ? []
       : `${op} gave ${JSON.stringify(result)} instead of ${JSON.stringify(expected)}`;

@@ -2,47 +2,15 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { createHash } from "node:crypto";
-import { isDeepStrictEqual } from "node:util";
 import { gzipSync } from "node:zlib";
 import { offset } from "../../http/client.ts";
 import { bodyOf, type Handler, withBody } from "../../proxy.ts";
-import { editBody, pass } from "../faults.ts";
-import { type Injection, type Match, reads } from "../network.ts";
+import { assertLoads, breakAfter, endAfter, injectEncoded, records } from "../downloads.ts";
+import { editBody } from "../faults.ts";
+import { type Match, reads } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 
 const downloads: Match = ({ method, path }) => method === "GET" && path.includes("/snapshot/");
-
-/** Returns records of about 100 bytes, which compress to a third. */
-function records(count: number, seed = ""): object[] {
-  return Array.from({ length: count }, (_, id) => {
-    const key = createHash("sha256").update(seed + id).digest("hex").slice(0, 32);
-    return { id, key, column: "doing", labels: ["finance"], archived: false };
-  });
-}
-
-/** Breaks the connection after this many bytes of a longer body. */
-function breakAfter(bytes: number, fault = pass): Handler {
-  return async (request, forward) => {
-    const response = await fault(request, forward), body = await bodyOf(response);
-    async function* start() {
-      yield body.subarray(0, bytes);
-      if (body.length <= bytes) return;
-      // A runtime drops what its program hasn't read when the connection breaks.
-      await new Promise((resolve) => setTimeout(resolve, 50));
-      throw new Error("cut");
-    }
-    return { ...response, body: start() };
-  };
-}
-
-/** Ends a longer body after this many bytes, and frames it correctly. */
-function endAfter(bytes: number): Handler {
-  return async (request, forward) => {
-    const response = await forward(request);
-    return withBody(response, [(await bodyOf(response)).subarray(0, bytes)]);
-  };
-}
 
 /** Answers as a server of 0.12.0 does. */
 const oldServer: Handler = async (request, forward) => {
@@ -53,25 +21,11 @@ const oldServer: Handler = async (request, forward) => {
   return { ...response, headers: others };
 };
 
-function injectEncoded({ network }: Context, match: Match, fault: Handler): Injection {
-  return Object.assign(network.inject(match, fault), { keepsEncoding: true });
-}
-
 /** Creates a stream with a snapshot, and then the message `b`. Returns the offset after that. */
 async function publish({ server, stream }: Context, state: unknown): Promise<string> {
   const [first, second = ""] = await server.create(stream, ["a", "b"]);
   await server.put(`${stream}/snapshot/${first}`, state);
   return second;
-}
-
-async function assertLoads({ client, stream }: Context, expected: unknown[]): Promise<void> {
-  const call = client.start({ op: "read", stream, snapshots: true, live: false });
-  await call.succeeds();
-  const loaded = call.batches.flatMap(({ snapshot, messages }) =>
-    snapshot ? [snapshot, ...messages] : messages
-  );
-  // The difference of two large values would take minutes to print.
-  assert.ok(isDeepStrictEqual(loaded, expected), "the reader has other data");
 }
 
 const LINKS = {
