@@ -29,7 +29,8 @@ export class Progress {
     this.#isWorker = isWorker;
   }
 
-  got(name: string, batch: Omit<Batch, "upToDate">): void {
+  /** @param buildsState whether the reader must also be told of a gap before its first message */
+  got(name: string, batch: Omit<Batch, "upToDate">, buildsState = false): void {
     const { messages, snapshot, offset, incarnation, skipped = false } = batch;
     const history = this.#historyOf(name, incarnation);
     if (history === undefined || offset === "-1") return;
@@ -58,7 +59,8 @@ export class Progress {
     if (snapshot === undefined && !history.wasLimited) {
       throw wrong(`misses the messages from ${before} to ${from}`);
     }
-    if (snapshot === undefined && before > 0 && !this.#isWorker && !isGapReported) {
+    const mustBeTold = (before > 0 || buildsState) && !this.#isWorker;
+    if (snapshot === undefined && mustBeTold && !isGapReported) {
       throw wrong(`isn't told that it misses the messages from ${before} to ${from}`);
     }
     // Snapshots, and folds with `trim`, wait for workers.

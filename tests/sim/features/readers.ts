@@ -29,7 +29,7 @@ export function readers(scene: Scene): Trait {
     const onSnapshot = random.chance(0.5) ? () => {} : undefined;
     const reader = caller.ursula.stream(name).open({ incarnation, signal, onSnapshot });
     for await (const batch of reader.batches()) {
-      progress.got(name, batch);
+      progress.got(name, batch, onSnapshot !== undefined);
       if (random.chance(NAP_CHANCE)) await scene.pause(NAP_MS_MAX);
     }
   }
