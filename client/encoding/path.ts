@@ -54,7 +54,8 @@ export function findPathBelow(
   const isOfProtocol = bucket === "v1" && (
     id === "stream" || id === "append-batch" ||
     (id === "streams" && resource === "later") ||
-    (id === "proxy" && argument === undefined)
+    // Its checkpoint could be saved, but neither read nor deleted.
+    (id === "proxy" && (argument === undefined || resource === "checkpoint"))
   );
   if (isOfBucket || isOfProtocol || bucket === "__ursula") return undefined;
   const last = argument === undefined ? "" : `/${segmentOf(argument)}`;
