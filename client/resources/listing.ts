@@ -124,11 +124,16 @@ async function checkForks(
   return kept.length > 0 ? { keptForForks: kept } : {};
 }
 
-/** Deletes streams of a bucket until it lists no more that can be deleted. See `Bucket`. */
+/**
+ * Deletes streams of a bucket until it lists no more that can be deleted. See `Bucket`.
+ *
+ * @param mayDelete asked right before each deletion; a stream that it spares ends up in `left`
+ */
 export async function deleteStreams(
   connection: Connection,
   bucket: string,
   { prefix, exact, dryRun, onProgress, signal }: DeleteStreamsOptions,
+  mayDelete: (stream: ListedStream) => boolean = () => true,
 ): Promise<Deletion> {
   if (typeof prefix !== "string") {
     throw new TypeError('deleteStreams() needs a prefix; "" means all');
@@ -146,9 +151,12 @@ export async function deleteStreams(
   let left = await find();
   let deleted = 0;
   const errors = new Map<string, UrsulaError>();
-  for (let round = 0; !dryRun && left.length > errors.size && round < ROUNDS_MAX; round++) {
+  for (let round = 0; !dryRun && round < ROUNDS_MAX; round++) {
+    if (left.filter(mayDelete).length <= errors.size) break;
     errors.clear();
-    await inParallel(left, DELETIONS_MAX, async ({ name }) => {
+    await inParallel(left, DELETIONS_MAX, async (listed) => {
+      if (!mayDelete(listed)) return;
+      const { name } = listed;
       try {
         const stream = streamRef(connection, name);
         if (await deleting(stream, connection.remove(stream.paths.flat, { signal }))) deleted++;

@@ -36,7 +36,8 @@ const SILENCE_MS_MAX = 40_000;
 /** The page can be below the prefix of a proxy. */
 const BASE = new URL(".", document.baseURI);
 
-const server = connect(BASE, { fetch: monitoredFetch, retryMs: 0 });
+/** The connection for functions of the client that its classes don't offer. */
+export const server = connect(BASE, { fetch: monitoredFetch, retryMs: 0 });
 
 /**
  * The client for the same server. It never retries: the page repeats reads itself, and users can

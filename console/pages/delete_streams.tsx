@@ -1,8 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deletion, ListedStream } from "../../client/mod.ts";
-import { ignoreErrors } from "../../client/errors.ts";
-import { partialDeletionOf } from "../../client/resources/listing.ts";
 import { formatSize } from "../../protocol/values.ts";
+import { deleteCounted, type Outcome } from "../api/deletion.ts";
 import { ursula } from "../api/server.ts";
 import { goTo } from "../route.ts";
 import { formatTime, plural } from "../text/numbers.ts";
@@ -15,19 +14,22 @@ import { NameInput } from "../ui/name_input.tsx";
 /** How many of the streams that forks keep are named. */
 const KEPT_SHOWN = 10;
 
-/** What a deletion has done. */
-type Outcome = Deletion & { readonly isBucketGone: boolean };
-
-/** Deletes the streams below a prefix, or a bucket with all its streams. */
+/** Counts the streams below a prefix or of a whole bucket, and deletes those. */
 export function DeleteStreams(
   { bucket, onChange, onClose }: { bucket: string; onChange: () => void; onClose: () => void },
 ) {
   const [prefix, setPrefix] = useState("");
-  const [deleted, setDeleted] = useState<number | undefined>(undefined);
+  const [isAsking, setAsking] = useState(true);
+  // While an attempt runs, the value of `deleted`.
+  const [progress, setProgress] = useState<number | undefined>(undefined);
+  const [failure, setFailure] = useState("");
   const [result, setResult] = useState<Outcome | undefined>(undefined);
   const [confirmation, setConfirmation] = useState("");
   const [recounted, setRecounted] = useState<readonly ListedStream[] | undefined>(undefined);
-  const outcome = useRef<Outcome | undefined>(undefined);
+  // The number of streams that all attempts have deleted.
+  const deleted = useRef(0);
+  const hasBegun = useRef(false);
+  const cancelling = useRef(new AbortController()).current;
   const closing = useRef(new AbortController()).current;
   useEffect(() => () => closing.abort(), []);
   const list = (signal: AbortSignal) =>
@@ -39,9 +41,8 @@ export function DeleteStreams(
   const askAgain = (streams?: readonly ListedStream[]) => {
     setRecounted(streams);
     setConfirmation("");
-    setDeleted(undefined);
   };
-  const confirm = async () => {
+  const confirm = async (): Promise<readonly ListedStream[]> => {
     if (found === undefined) throw new Error("Nothing was deleted. Check the count first.");
     if (count === 0 && !isWhole) throw new Error("There is nothing to delete.");
     if (count > 0 && isWhole && confirmation !== bucket) {
@@ -52,45 +53,58 @@ export function DeleteStreams(
     }
     // Only ask once more, or streams that are created all the time could never be deleted.
     const now = recounted ?? await list(closing.signal);
-    if (now.length <= count) return;
+    if (now.length <= count) return found;
     askAgain(now);
     throw new Error("More streams were created meanwhile. Confirm again.");
   };
   const remove = async () => {
-    await confirm();
-    const done = await ursula.bucket(bucket)
-      .deleteStreams({ prefix, signal: closing.signal, onProgress: setDeleted })
-      .catch(partialDeletionOf)
-      .finally(() => {
-        askAgain();
-        reload();
-        onChange();
-      });
-    const [first] = done.left;
-    if (first !== undefined) {
-      askAgain(done.left);
-      const why = first.error === undefined
-        ? "It was created meanwhile."
-        : explainError(first.error);
-      throw new Error(
-        `${plural(done.left.length, "stream")} left, such as ${visibleLine(first.name)}. ${why}`,
-      );
+    const confirmed = await confirm();
+    const before = deleted.current;
+    const onProgress = (count: number) => setProgress(deleted.current = before + count);
+    hasBegun.current = true;
+    onProgress(0);
+    try {
+      const done = await deleteCounted(bucket, prefix, confirmed, {
+        stop: cancelling.signal,
+        signal: closing.signal,
+        onProgress,
+      }).finally(askAgain);
+      const refused = done.left.filter(({ error }) => error !== undefined);
+      const [first] = refused;
+      if (first !== undefined) {
+        askAgain(refused);
+        throw new Error(
+          `${plural(refused.length, "stream")} left, such as ${visibleLine(first.name)}. ` +
+            explainError(first.error),
+        );
+      }
+      if (done.isBucketGone && deleted.current === 0) goTo({ page: "buckets" });
+      else setResult(done);
+    } catch (error) {
+      hasBegun.current = deleted.current > 0;
+      setProgress(undefined);
+      setFailure(explainError(error));
+      throw error;
+    } finally {
+      reload();
+      onChange();
     }
-    // The server refuses this while forks keep streams of the bucket.
-    const expected = done.keptForForks ?? done.forksUnchecked ? ["bucket_not_empty" as const] : [];
-    const isBucketGone = isWhole &&
-      await ignoreErrors(expected, ursula.bucket(bucket).delete()) !== undefined;
-    if (isBucketGone && done.deleted === 0) goTo({ page: "buckets" });
-    else outcome.current = { ...done, isBucketGone };
   };
-  if (result !== undefined) {
-    const leave = () => result.isBucketGone ? goTo({ page: "buckets" }) : onClose();
+  // The dialog also closes after its action.
+  const end = () => {
+    cancelling.abort();
+    if (hasBegun.current) setAsking(false);
+    else onClose();
+  };
+  if (!isAsking) {
+    const gone = `${plural(deleted.current, "stream")} deleted`;
+    const isStopping = progress !== undefined && result === undefined;
+    const leave = () => result?.isBucketGone ? goTo({ page: "buckets" }) : onClose();
     return (
-      <Dialog key="done" title={`${plural(result.deleted, "stream")} deleted`} onClose={leave}>
-        <p>{aboutCopies(result)}</p>
-        {isWhole && !result.isBucketGone
-          ? <p>The bucket stays while forks keep streams of it.</p>
-          : null}
+      <Dialog key="done" title={isStopping ? "Stopping…" : gone} onClose={leave}>
+        {result !== undefined
+          ? <Result outcome={result} isWhole={isWhole} />
+          : <p>{isStopping ? `${gone} so far.` : failure}</p>}
       </Dialog>
     );
   }
@@ -101,8 +115,7 @@ export function DeleteStreams(
       action={isWhole ? "Delete bucket" : "Delete streams"}
       isDanger
       onAction={remove}
-      // The dialog also closes after its action.
-      onClose={() => outcome.current === undefined ? onClose() : setResult(outcome.current)}
+      onClose={end}
     >
       <Field label="Only names that start with" hint="Leave it empty to delete the whole bucket.">
         <NameInput
@@ -115,8 +128,8 @@ export function DeleteStreams(
         />
       </Field>
       <p role="status">
-        {deleted !== undefined
-          ? `${plural(deleted, "stream")} deleted.`
+        {progress !== undefined
+          ? `${plural(progress, "stream")} deleted.`
           : found === undefined
           ? error === undefined ? "Counting…" : explainError(error)
           : count === 0
@@ -133,6 +146,26 @@ export function DeleteStreams(
         )
         : null}
     </Dialog>
+  );
+}
+
+/** Says what is left after a deletion. */
+function Result({ outcome, isWhole }: { outcome: Outcome; isWhole: boolean }) {
+  const { left, isCancelled, isBucketGone } = outcome;
+  const [first] = left;
+  const why = isCancelled
+    ? "The deletion was cancelled."
+    : "Streams that were created after the count weren't deleted.";
+  return (
+    <>
+      {first === undefined
+        ? null
+        : <p>{why} {plural(left.length, "stream")} left, such as {visibleLine(first.name)}.</p>}
+      <p>{aboutCopies(outcome)}</p>
+      {isWhole && !isBucketGone
+        ? <p>The bucket stays{first || isCancelled ? "" : " while forks keep streams of it"}.</p>
+        : null}
+    </>
   );
 }
 

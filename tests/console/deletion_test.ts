@@ -94,3 +94,81 @@ consoleTest("deleted streams leave a filtered, sorted list of several pages", as
   await see("There is no bucket with this name.");
   assert.equal(await page.locator(".rows .name").count(), 0);
 });
+
+/** Holds back the page's deletions until `release()`. `held` resolves at the first. */
+async function holdDeletions({ page }: Console): Promise<{ held: Promise<void>; release(): void }> {
+  const held = Promise.withResolvers<void>(), released = Promise.withResolvers<void>();
+  await page.route("**/people/**", async (route) => {
+    if (route.request().method() === "DELETE") {
+      held.resolve();
+      await released.promise;
+    }
+    await route.continue();
+  });
+  return { held: held.promise, release: released.resolve };
+}
+
+async function confirm(opened: Console, prefix: string, count: number): Promise<void> {
+  await begin(opened);
+  await opened.page.getByLabel("Only names that start with").fill(prefix);
+  await opened.see(`This deletes ${count} streams`);
+  const field = opened.page.getByLabel("to confirm");
+  await field.fill(prefix === "" ? "people" : String(count));
+  await field.press("Enter");
+}
+
+for (const prefix of ["kim/", ""]) {
+  consoleTest(`streams that are created while "${prefix}" is deleted stay`, async ({ url }) => {
+    await create(url, "kim/a", "kim/b");
+    await using opened = await openConsole(url, "#/buckets/people");
+    const { held, release } = await holdDeletions(opened);
+    await confirm(opened, prefix, 2);
+    await held;
+    await create(url, "kim/c");
+    release();
+    await opened.page.getByRole("heading", { name: "2 streams deleted" }).waitFor();
+    assert.deepEqual(await namesAt(url), ["kim/c"]);
+    await opened.see("after the count weren't deleted. 1 stream left, such as people/kim/c.");
+  });
+}
+
+consoleTest("streams that have replaced counted ones stay", async ({ url }) => {
+  await create(url, "kim/a", "kim/b", "kim/c");
+  await using opened = await openConsole(url, "#/buckets/people");
+  await begin(opened);
+  await opened.see("This deletes 3 streams");
+  for (const name of ["a", "b"]) await new Ursula(url).stream(`people/kim/${name}`).delete();
+  await create(url, "kim/a", "kim/d");
+  await opened.page.getByLabel("Name of the bucket").fill("people");
+  await opened.press("Delete bucket");
+  await opened.see("1 stream deleted");
+  await opened.see("The bucket stays.");
+  assert.deepEqual(await namesAt(url), ["kim/a", "kim/d"]);
+});
+
+consoleTest("Cancel stops a deletion, and says how many streams are gone", async ({ url }) => {
+  await create(url, ...Array.from({ length: 40 }, (_, at) => `kim/${at}`));
+  await using opened = await openConsole(url, "#/buckets/people");
+  const { held, release } = await holdDeletions(opened);
+  await confirm(opened, "kim/", 40);
+  await held;
+  await opened.press("Cancel");
+  await opened.see("Stopping…");
+  release();
+  await opened.see("The deletion was cancelled. 24 streams left");
+  await opened.page.getByRole("heading", { name: "16 streams deleted" }).waitFor();
+  assert.equal((await namesAt(url)).length, 24);
+});
+
+consoleTest("Cancel after a refusal says how many streams are gone", async ({ url }) => {
+  await create(url, "kim/a", "kim/b", "kim/c");
+  await using opened = await openConsole(url, "#/buckets/people");
+  await opened.page.route("**/people/kim/b", (route) => {
+    return route.fulfill({ status: 403, json: { error: { code: "forbidden", message: "no" } } });
+  });
+  await confirm(opened, "kim/", 3);
+  await opened.see("1 stream left, such as people/kim/b.");
+  await opened.press("Cancel");
+  await opened.page.getByRole("heading", { name: "2 streams deleted" }).waitFor();
+  assert.deepEqual(await namesAt(url), ["kim/b"]);
+});
