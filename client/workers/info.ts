@@ -26,7 +26,7 @@ export interface SubscriptionInfo {
    * The total number of messages that retention or expiry deleted unprocessed. May be an estimate.
    */
   readonly lost: number;
-  /** The backlog in messages. Counts of very old messages are estimates. */
+  /** The estimated backlog in messages. To check whether all work is done, use `waiting`. */
   readonly messages: MessageCounts;
   /**
    * The last error from processing an event or waking the workers. Undefined if nothing is failing.
@@ -36,11 +36,14 @@ export interface SubscriptionInfo {
   readonly failingSince: Date | undefined;
 }
 
-/** A subscription's backlog (consumer lag), counted in messages. */
+/**
+ * A subscription's backlog (consumer lag) in messages. `waiting` and `running` are estimates, which
+ * can be off by a factor of two or more for messages in cold storage, or with thousands of streams.
+ */
 export interface MessageCounts {
-  /** The number of messages that are waiting for a worker. */
+  /** The estimated number of messages that are waiting for a worker. */
   readonly waiting: number;
-  /** The number of messages that workers are processing. */
+  /** The estimated number of messages that workers are processing. */
   readonly running: number;
   /** The number of messages that are currently dead letters. */
   readonly failed: number;

@@ -17,6 +17,9 @@ import { bytesBehind } from "./readers.tsx";
 const PENDING_MAX = 8;
 const REFRESH_MS = 3000;
 
+/** Explains the `~` before a number of messages. */
+export const ESTIMATES = "~ marks an estimate, which can be far off for messages in cold storage.";
+
 /** A subscription, why it fails, and what it has given up. */
 export function SubscriptionDialog({ status, onRetry, onClose }: {
   readonly status: SubscriptionStatus;
@@ -39,15 +42,15 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
     ["Last error", last_error],
     ["Failing since", failing_since ? formatTime(Date.parse(failing_since)) : null],
     ["Failing", streams_failing === 0 ? null : plural(streams_failing, "stream")],
-    ["Waiting", messages_waiting ? plural(messages_waiting, "message") : null],
-    ["Running", messages_running ? plural(messages_running, "message") : null],
+    ["Waiting", messages_waiting ? `~${plural(messages_waiting, "message")}` : null],
+    ["Running", messages_running ? `~${plural(messages_running, "message")}` : null],
     [
       "Waiting since",
       streams_pending === 0 ? null : formatTime(Date.now() - oldest_event_ms),
     ],
     ["Next attempt", next_attempt_at && formatTime(Date.parse(next_attempt_at))],
     ["Dead letters", given_up === 0 ? null : plural(given_up, "event")],
-    ["Lost", messages_lost ? `${plural(messages_lost, "event")}, to retention or expiry` : null],
+    ["Lost", messages_lost ? `~${plural(messages_lost, "event")}, to retention or expiry` : null],
     [
       "Last lost",
       last_lost_at ? `${formatTime(Date.parse(last_lost_at))} in ${last_lost_stream}` : null,
@@ -86,6 +89,9 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
       </dl>
       {pending.length > PENDING_MAX
         ? <p class="minor">{plural(pending.length - PENDING_MAX, "more stream")}</p>
+        : null}
+      {messages_waiting || messages_running || messages_lost
+        ? <p class="minor">{ESTIMATES}</p>
         : null}
       {letters === undefined ? null : (
         <p>

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import type { SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
 import { order, readSubscriptions } from "../api/cluster.ts";
-import { formatCount, formatDuration, plural } from "../text/numbers.ts";
+import { formatDuration, formatEstimate, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
@@ -10,7 +10,7 @@ import { Heading } from "../ui/heading.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Outdated, Placeholder } from "../ui/problem.tsx";
 import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
-import { RetryDialog, SubscriptionDialog } from "./subscription.tsx";
+import { ESTIMATES, RetryDialog, SubscriptionDialog } from "./subscription.tsx";
 
 const REFRESH_MS = 3000;
 
@@ -83,7 +83,7 @@ function SubscriptionCells({ status }: { status: SubscriptionStatus }) {
   const said = [
     last_error === null ? STATES[state] : `${STATES[state]}: ${visibleLine(last_error)}`,
     ...(given_up === 0 ? [] : [`${plural(given_up, "event")} dead-lettered`]),
-    ...(messages_lost === 0 ? [] : [`${plural(messages_lost, "event")} lost`]),
+    ...(messages_lost === 0 ? [] : [`~${plural(messages_lost, "event")} lost`]),
   ].join(", ");
   return (
     <>
@@ -95,8 +95,8 @@ function SubscriptionCells({ status }: { status: SubscriptionStatus }) {
       <span role="gridcell" class={state === "failing" ? "state danger" : "state"} title={said}>
         {said}
       </span>
-      <span role="gridcell" class="number">
-        {messages_waiting === undefined ? "–" : formatCount(messages_waiting + messages_running)}
+      <span role="gridcell" class="number" title={ESTIMATES}>
+        {messages_waiting === undefined ? "–" : formatEstimate(messages_waiting + messages_running)}
       </span>
       <span role="gridcell" class="number minor">
         {streams_pending === 0 ? "–" : formatDuration(oldest_event_ms)}

@@ -22,6 +22,11 @@ export function formatCount(count: number): string {
   return COUNT.format(count);
 }
 
+/** Formats a count that can be an estimate, such as `~1,234`. Such a count is only 0 if that is so. */
+export function formatEstimate(count: number): string {
+  return count === 0 ? "0" : `~${formatCount(count)}`;
+}
+
 /** Formats a duration with its largest unit, such as `5 min`. */
 export function formatDuration(ms: number): string {
   if (ms < SECOND) return `${Math.max(0, Math.round(ms))} ms`;

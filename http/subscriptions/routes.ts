@@ -151,8 +151,10 @@ const SUBSCRIPTION = named(
     })),
     lease_ttl_ms: LEASE,
     streams_pending: optional(integer("Streams with new events. Only absent with `limit=0`.")),
-    messages_waiting: optional(integer("The backlog: messages that no worker has started.")),
-    messages_running: optional(integer("Messages that workers have now.")),
+    messages_waiting: optional(
+      integer("The estimated backlog: messages that no worker has started."),
+    ),
+    messages_running: optional(integer("Messages that workers have now, also estimated.")),
     workers: optional(integer("Workers with a lease. Only absent with `limit=0`.")),
     streams_failing: optional(integer(
       "Streams whose next event fails, regardless of `prefix`. " +
