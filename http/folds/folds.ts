@@ -29,7 +29,6 @@ import {
   parseOffset,
   parseSize,
   parseSwitch,
-  PREFER,
   type Query,
   type Route,
   STREAM_CLOSED,
@@ -56,6 +55,7 @@ import { keyOrDraft } from "../copies/drafts.ts";
 import type { Exchange } from "../exchange.ts";
 import { parseObject } from "../json_object.ts";
 import { isBeyondTail, offsetText } from "../offsets.ts";
+import { prefersLenient } from "../prefer.ts";
 import {
   CLIENT_DATA_CSP,
   type Failure,
@@ -85,11 +85,6 @@ const SETTINGS_BYTES_MAX = 64 * 1024;
 export const STORE_EVERY: number = 1 << 20;
 /** The backoff between polls while a fold hasn't caught up with its stream. */
 const BACKOFF: Backoff = { minMs: 20, maxMs: 200 };
-/**
- * Matches `Prefer: handling=lenient` (RFC 7240 section 4.4), with which a client asks not to
- * get an error if there is no fold, or if it has failed.
- */
-const PREFERS_LENIENT = /\bhandling\s*=\s*"?lenient\b/i;
 const NO_TRIM =
   "with compact, leave out trim, which would delete messages that readers are about " +
   "to get: set Stream-Max-Age on the stream or its bucket instead";
@@ -333,10 +328,6 @@ async function readFold(
 function consentOf({ request: { headers } }: Exchange): FoldConsent {
   const isSet = (name: string) => isTrue(headers.get(name) ?? undefined) || undefined;
   return { replaces: isSet(STREAM_REPLACE), discards: isSet(STREAM_DISCARD_STATE) };
-}
-
-function prefersLenient({ headers }: Exchange["request"]): boolean {
-  return PREFERS_LENIENT.test(headers.get(PREFER) ?? "");
 }
 
 /** Parses a flag in a query. `?trim` without a value also sets it. */

@@ -165,8 +165,15 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       open: "briefly",
       operation: OPERATION.snapshot_read,
       handle: readCheckpoint,
-      parameters: [...IF_INCARNATION, ...DOWNLOAD_HEADERS],
-      responses: downloadOf("checkpoint"),
+      parameters: [
+        ...IF_INCARNATION,
+        ...DOWNLOAD_HEADERS,
+        header("Prefer", text("`handling=lenient` asks for 204 instead of 404 without one.")),
+      ],
+      responses: {
+        ...downloadOf("checkpoint"),
+        204: { meaning: "With `Prefer`: the stream has no checkpoint." },
+      },
       errors: [...NO_SNAPSHOT, "range_not_satisfiable"],
     },
     DELETE: {

@@ -32,6 +32,7 @@ import {
 import type { Exchange } from "../exchange.ts";
 import { childOf } from "../location.ts";
 import { offsetText } from "../offsets.ts";
+import { prefersLenient } from "../prefer.ts";
 import {
   CLIENT_DATA_CSP,
   type HeaderMap,
@@ -236,6 +237,9 @@ async function find(
   if (!("group" in found)) return respondFailure(found);
   const snapshot = found[kind];
   if (snapshot === undefined) {
+    if (wantsCheckpoint && request.method !== "DELETE" && prefersLenient(request)) {
+      return respond(204, { [CACHE_CONTROL]: "no-store" });
+    }
     const message = `the stream has no ${kind}`;
     return respondError("snapshot_not_found", tailHeaders(found.facts), { message });
   }

@@ -71,6 +71,18 @@ function onBackend(backend: Backend): void {
     assert.doesNotMatch((await api.get(below(path, "bootstrap"))).text, /STATE/);
   });
 
+  test("a lenient reader gets 204 without a checkpoint, but 404 without a stream", async (api) => {
+    const path = await withMessages(api), headers = { prefer: "handling=lenient" };
+    const url = below(path, "checkpoint");
+    for (const method of ["GET", "HEAD"]) {
+      assertStatus(await api.send(method, url, { headers }), 204);
+    }
+    assertError(await api.send("DELETE", url, { headers }), "snapshot_not_found");
+    assertStatus(await api.get(below(fresh(), "checkpoint"), headers), 404);
+    await save(api, path, 4, "STATE");
+    assert.equal((await api.get(url, headers)).text, "STATE");
+  });
+
   test("a checkpoint is replaced at the same or a later offset, and can be deleted", async (api) => {
     const path = await withMessages(api);
     for (const [at, state] of [[2, "one"], [4, "wrong"], [4, "right"], [4, "right"]] as const) {
