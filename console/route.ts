@@ -26,10 +26,11 @@ export type Route =
   | { readonly page: OperatorPage };
 
 /**
- * What is shown next to a stream's messages: a message at an offset, the stream's state, or
- * information about the stream. On a phone, this covers the list.
+ * What is shown next to a stream's messages: a message at an offset, the state of its fold, its
+ * snapshot, its checkpoint, or information about the stream. On a phone, this covers the list.
  */
-export type SidePanel = number | "state" | "details";
+export type SidePanel = number | typeof NAMED_PANELS[number];
+const NAMED_PANELS = ["state", "snapshot", "checkpoint", "details"] as const;
 
 /** Pages that only exist at the address for operators. */
 export type OperatorPage = typeof OPERATOR_PAGES[number];
@@ -74,7 +75,7 @@ export function parseRoute(hash: string): Route {
 function besideOf(query: URLSearchParams): SidePanel | undefined {
   const message = query.get("message") ?? "";
   if (/^\d+$/.test(message)) return Number(message);
-  return (["state", "details"] as const).find((name) => query.has(name));
+  return NAMED_PANELS.find((name) => query.has(name));
 }
 
 /** Returns the part of a URL after `#` for a page. */

@@ -8,6 +8,10 @@ export interface FoldFacts {
   readonly builtin?: string;
   /** Digest of a module. */
   readonly module?: string;
+  /** The type of the state. */
+  readonly content_type: string;
+  /** The state includes all messages before this offset. */
+  readonly offset: string;
   readonly lag_bytes: number;
   readonly error: { readonly message: string } | null;
 }

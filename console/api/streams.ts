@@ -46,9 +46,11 @@ export interface StreamFacts {
   readonly expiresAt: string | null;
   /** Its retention limits, including those of its bucket. */
   readonly limits: Limits;
-  /** The offset of the first message. A snapshot has replaced earlier ones. */
+  /** The offset of the first message. A snapshot or retention has removed earlier ones. */
   readonly earliest: number;
   readonly snapshot: string | null;
+  /** The offset of a snapshot that waits for subscriptions. */
+  readonly pendingSnapshot: string | null;
   readonly seq: string | null;
 }
 
@@ -186,6 +188,7 @@ export async function readFacts(name: StreamName, signal: AbortSignal): Promise<
     },
     earliest: Number(headers.get("stream-earliest-offset") ?? 0),
     snapshot: headers.get("stream-snapshot-offset"),
+    pendingSnapshot: headers.get("stream-pending-snapshot-offset"),
     seq: headers.get("stream-seq"),
   };
 }

@@ -36,6 +36,8 @@ export interface FeedState {
   readonly isUpToDate: boolean;
   readonly isClosed: boolean;
   readonly isLoading: boolean;
+  /** Of the stream that the messages are from. */
+  readonly incarnation?: string | undefined;
   /** Why the feed has stopped. */
   readonly error: Error | undefined;
 }
@@ -297,6 +299,7 @@ export class Feed {
       first,
       next,
       hasOlder,
+      incarnation: this.#incarnation,
       ...changes,
     };
   }

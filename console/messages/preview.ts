@@ -16,7 +16,7 @@ export function kindOfType(contentType: string): ContentKind {
 
 const PREVIEW_LENGTH = 320;
 /** Enough for that length even if each character is an escape, so none is shown in half. */
-const PREVIEW_BYTES = 6 * (PREVIEW_LENGTH + 2);
+export const PREVIEW_BYTES: number = 6 * (PREVIEW_LENGTH + 2);
 const PREVIEW_HEX_BYTES = 48;
 
 /** Returns the start of a message, in parts with one color each. */

@@ -2,54 +2,51 @@ import { useMemo } from "preact/hooks";
 import { formatSize } from "../../protocol/values.ts";
 import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
-import {
-  readBucketPolicy,
-  readListed,
-  resourcePath,
-  type StreamFacts,
-  type StreamName,
-} from "../api/streams.ts";
+import { readBucketPolicy, readListed, type StreamName } from "../api/streams.ts";
 import { formatCount, formatGrowth, formatTime, plural } from "../text/numbers.ts";
 import { formatLimit, type Limits } from "../text/retention.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
-import { Command } from "../ui/command.tsx";
 import { Fact } from "../ui/fact.tsx";
 import { useLoaded } from "../ui/loaded.ts";
-import { FoldFacts } from "./fold.tsx";
+import type { Contents } from "./contents.ts";
+import { FoldProgress } from "./fold.tsx";
 import { WaitingMessages } from "./later.tsx";
 import { Programs } from "./programs.tsx";
 import { Growth } from "../charts/growth.ts";
-import { hashOf, routeOfStream } from "../route.ts";
+import { hashOf, routeOfStream, type SidePanel } from "../route.ts";
 import { Readers } from "./readers.tsx";
+import { SavedFacts } from "./saved_state.tsx";
 
 const BUSY_MS = 3000;
 
 /** Information about a stream without its messages. */
 export function FactsView(
-  { name, facts, onOpenState, onClose }: {
+  { name, contents: { facts, snapshot, checkpoint, fold }, onOpen, onClose }: {
     readonly name: StreamName;
-    readonly facts: StreamFacts;
-    readonly onOpenState: () => void;
+    readonly contents: Contents;
+    readonly onOpen: (panel: SidePanel) => void;
     readonly onClose: () => void;
   },
 ) {
   const sights = useMemo(() => new Growth(), []);
   const growth = useMemo(() => sights.see(facts.incarnation, facts.bytes), [facts]);
-  const { contentType, tail, isClosed, ttl, expiresAt, limits, earliest, snapshot, seq } = facts;
+  const { contentType, tail, isClosed, ttl, expiresAt, limits, earliest, seq } = facts;
   return (
     <>
       <AsideHeader title="Stream" isClosedByPhones onClose={onClose} />
       <dl class="facts">
         <Fact name="Content type">{visibleLine(contentType)}</Fact>
         <Fact name="State">{isClosed ? "Closed" : "Open"}</Fact>
-        <Fact name="Size">{formatSize(facts.bytes)}</Fact>
+        <Fact name="Size">
+          {formatSize(facts.bytes + (snapshot?.length ?? 0))}
+          {snapshot && " with the snapshot"}
+        </Fact>
         <Fact name="Growth">{formatGrowth(growth)}</Fact>
         <Origin name={name} incarnation={facts.incarnation} />
         {isForOperators ? <BusyFacts name={name} /> : null}
         {earliest > 0 ? <Fact name="First offset">{earliest}</Fact> : null}
         <Fact name="Next offset">{tail}</Fact>
-        {snapshot === null ? null : <Fact name="Snapshot">{`at ${Number(snapshot)}`}</Fact>}
         {ttl === null ? null : <Fact name="Time to live">{plural(Number(ttl), "second")}</Fact>}
         {expiresAt === null
           ? null
@@ -60,15 +57,12 @@ export function FactsView(
         {seq === null ? null : <Fact name="Last Stream-Seq">{visibleLine(seq)}</Fact>}
         <Fact name="Incarnation">{visibleLine(facts.incarnation)}</Fact>
       </dl>
-      {snapshot === null ? null : (
-        <div class="commands">
-          <Command isWhole path={resourcePath(name, "snapshot", `${Number(snapshot)}`)} />
-        </div>
-      )}
+      <SavedFacts kind="snapshot" saved={snapshot} onOpen={() => onOpen("snapshot")} />
+      <SavedFacts kind="checkpoint" saved={checkpoint} onOpen={() => onOpen("checkpoint")} />
       <WaitingMessages name={name} />
       {isForOperators ? <Readers name={name} /> : null}
-      <FoldFacts name={name} tail={tail} onOpen={onOpenState} />
-      <Programs name={name} />
+      <FoldProgress fold={fold} onOpen={() => onOpen("state")} />
+      <Programs name={name} facts={facts} />
     </>
   );
 }

@@ -1,31 +1,19 @@
-import { useRef } from "preact/hooks";
 import { formatSize } from "../../protocol/values.ts";
-import { readFold } from "../api/folds.ts";
+import type { FoldFacts } from "../api/folds.ts";
 import { readState, type StreamName } from "../api/streams.ts";
 import { kindOfType } from "../messages/preview.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
+import { DownloadButton } from "../ui/download_button.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Placeholder } from "../ui/problem.tsx";
 import { ContentView } from "./content_view.tsx";
 import { Fact } from "../ui/fact.tsx";
 
 /** The fold of a stream and its progress. Shows nothing without a fold. */
-export function FoldFacts(
-  { name, tail, onOpen }: { name: StreamName; tail: number; onOpen: () => void },
+export function FoldProgress(
+  { fold, onOpen }: { fold: FoldFacts | undefined; onOpen: () => void },
 ) {
-  const { bucket, stream } = name;
-  const isKnown = useRef(false);
-  const { value: fold } = useLoaded(
-    async (signal) => {
-      const info = await readFold(name, signal);
-      isKnown.current = info !== undefined;
-      return info;
-    },
-    [bucket, stream],
-    // Most streams have no fold, and don't get one while the page is open.
-    { version: isKnown.current && tail },
-  );
   if (fold === undefined) return null;
   const { lag_bytes, error } = fold;
   return (
@@ -48,14 +36,20 @@ export function FoldFacts(
   );
 }
 
-/** The state of a stream's fold, which is updated with the stream. */
+/** The state of a stream's fold, which is updated with the stream and the fold. */
 export function StateView(
-  { name, tail, onClose }: { name: StreamName; tail: number; onClose: () => void },
+  { name, tail, fold, onDownload, onClose }: {
+    readonly name: StreamName;
+    readonly tail: number;
+    readonly fold: FoldFacts | undefined;
+    readonly onDownload: () => void;
+    readonly onClose: () => void;
+  },
 ) {
   const { value, error } = useLoaded(
     (signal) => readState(name, signal),
-    [name.bucket, name.stream],
-    { version: tail },
+    [name.bucket, name.stream, fold?.builtin ?? fold?.module],
+    { version: JSON.stringify([tail, fold?.offset, fold?.error]) },
   );
   if (value === undefined) {
     return (
@@ -70,6 +64,7 @@ export function StateView(
       title={`${value.hasFailed ? "Last good state" : "State"} at ${value.offset}`}
       bytes={value.bytes}
       kind={kindOfType(value.contentType)}
+      actions={<DownloadButton onClick={onDownload} />}
       onClose={onClose}
     />
   );

@@ -10,23 +10,24 @@ import { unescapeJson } from "../text/json.ts";
 import { formatMoment } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { copyText } from "../ui/command.tsx";
+import { EXTENSIONS, fileNameOf, saveFile } from "../ui/files.ts";
 import { useLoaded } from "../ui/loaded.ts";
 import { Menu } from "../ui/menu.tsx";
 import { Placeholder } from "../ui/problem.tsx";
 import { ContentView } from "./content_view.tsx";
 import { EditDialog, ForkDialog, RepeatDialog } from "./message_dialogs.tsx";
 
-const SUFFIXES: Readonly<Record<ContentKind, string>> = { json: "json", text: "txt", bytes: "bin" };
-
 /** A message, with what one can do with it. */
 export function MessageView(
-  { name, contentType, message, atMs, kind, canAppend, onClose }: {
+  { name, contentType, message, atMs, kind, isRemoved, canAppend, onClose }: {
     readonly name: StreamName;
     readonly contentType: string;
     readonly message: Message;
     /** When it was appended, in ms since the Unix epoch. */
     readonly atMs: number | undefined;
     readonly kind: ContentKind;
+    /** Whether only this page still has it. */
+    readonly isRemoved: boolean;
     readonly canAppend: boolean;
     readonly onClose: () => void;
   },
@@ -40,14 +41,8 @@ export function MessageView(
     return copyText(new URL(hash, location.href).href);
   };
   const download = () => {
-    const picture = pictureType(bytes);
-    const link = document.createElement("a");
-    link.href = URL.createObjectURL(new Blob([new Uint8Array(bytes)]));
-    link.download = `${name.stream.replace(/[^\w.-]+/g, "-")}-${offset}.${
-      picture?.slice("image/".length) ?? SUFFIXES[kind]
-    }`;
-    link.click();
-    URL.revokeObjectURL(link.href);
+    const extension = pictureType(bytes)?.slice("image/".length) ?? EXTENSIONS[kind];
+    saveFile(fileNameOf(`${name.stream}-${offset}`, extension), new Uint8Array(bytes));
   };
   return (
     <>
@@ -57,7 +52,11 @@ export function MessageView(
             <span class="long">Message at</span> {offset}
           </>
         }
-        detail={atMs === undefined ? undefined : formatMoment(atMs, Date.now())}
+        detail={isRemoved
+          ? "Removed"
+          : atMs === undefined
+          ? undefined
+          : formatMoment(atMs, Date.now())}
         bytes={bytes}
         kind={kind}
         onClose={onClose}
@@ -65,10 +64,11 @@ export function MessageView(
           <Menu
             label="More for this message"
             items={[
-              { text: "Copy link", onChoose: copyLink },
+              { text: "Copy link", isDisabled: isRemoved, onChoose: copyLink },
               { text: "Download", onChoose: download },
               {
                 text: isCompared ? "Show only this message" : "Compare with the one before",
+                isDisabled: isRemoved && !isCompared,
                 onChoose: () => setCompared(!isCompared),
               },
               {
@@ -81,7 +81,7 @@ export function MessageView(
                 isDisabled: !canAppend || kind === "bytes",
                 onChoose: () => setDialog("edit"),
               },
-              { text: "Fork here…", onChoose: () => setDialog("fork") },
+              { text: "Fork here…", isDisabled: isRemoved, onChoose: () => setDialog("fork") },
             ]}
           />
         }

@@ -38,10 +38,7 @@ export function useStart(
     });
     return () => abort.abort();
   }, [from, facts === undefined, isWithin]);
-  if (moved?.to === from) return moved.note;
-  const earliest = facts?.earliest ?? 0;
-  const isDeleted = typeof from === "number" && earliest > 0 && from <= earliest;
-  return isDeleted ? `The messages before ${earliest} were deleted.` : undefined;
+  return moved?.to === from ? moved.note : undefined;
 }
 
 async function findMove(

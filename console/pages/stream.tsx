@@ -1,18 +1,22 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Part } from "../api/reads.ts";
 import { token } from "../api/server.ts";
-import { resourcePath, type StreamName, streamPath } from "../api/streams.ts";
+import type { StreamName } from "../api/streams.ts";
 import { EMPTY_FEED, Feed, type FeedStart, type FeedState } from "../messages/feed.ts";
 import { kindOfType } from "../messages/preview.ts";
 import { goTo, returnTo, type SidePanel } from "../route.ts";
-import { Command } from "../ui/command.tsx";
 import { Outdated } from "../ui/problem.tsx";
 import { useSplitter } from "../ui/splitter.tsx";
 import { createStore, useStore } from "../ui/store.ts";
+import { Beginning } from "./beginning.tsx";
+import { useContents } from "./contents.ts";
 import { Conversation } from "./conversation.tsx";
+import { DownloadDialog } from "./download.tsx";
 import { EndDialog } from "./end_stream.tsx";
 import { MessageTable } from "./message_table.tsx";
 import { useOpened } from "./opened.ts";
+import { ReadCommand } from "./read_command.tsx";
 import { useSearch } from "./search.tsx";
 import { useStart } from "./start.ts";
 import { type Ending, StreamHeading } from "./stream_heading.tsx";
@@ -32,13 +36,17 @@ export function StreamPage(
   },
 ) {
   const status = useStreamStatus(name);
-  const { facts } = status;
+  const { facts, isGone } = status;
+  const contents = useContents(name, status);
   const kind = kindOfType(facts?.contentType ?? "");
   // Asking for the same start again returns there.
   const [starts, setStarts] = useState(0);
   const { state, feed, isPaused, pause } = useFeed(name, from, starts);
   const searching = useSearch(name, from, find, facts);
   const shown = searching?.state ?? state;
+  const keptFrom = useKeptFrom(status, shown);
+  const isAtBeginning = !state.isLoading && (!state.hasOlder || state.first <= keptFrom);
+  const snapshot = isAtBeginning && searching === undefined ? contents?.snapshot : undefined;
   const moved = useStart(name, from, facts, state.error);
   const opened = useOpened(name, beside, shown);
   const { times, want } = useTimes(name, facts?.incarnation, kind === "json");
@@ -48,12 +56,14 @@ export function StreamPage(
   }, [openedMessage?.offset, facts?.incarnation]);
   const [isAppending, setAppending] = useState(false);
   const [ending, setEnding] = useState<Ending | undefined>(undefined);
+  const [download, setDownload] = useState<Part | undefined>(undefined);
 
   const list = { page: "stream", ...name, from, find, isText } as const;
   const show = (panel: SidePanel) => goTo({ ...list, beside: panel }, beside !== undefined);
   const open = (number: number) => {
     const found = shown.messages[number - shown.firstNumber];
     if (found !== undefined) show(found.offset);
+    else if (snapshot !== undefined) show("snapshot");
   };
   useEffect(() => {
     if (opened?.isElsewhere && find === undefined && typeof beside === "number") {
@@ -84,25 +94,29 @@ export function StreamPage(
       <MessageTable
         key={`${from} ${starts} ${find}`}
         state={facts === undefined ? { ...EMPTY_FEED, error: state.error ?? status.error } : shown}
+        snapshot={snapshot}
+        keptFrom={keptFrom}
         kind={kind}
         isNewestFirst={from === "newest"}
         isSearch={searching !== undefined}
         feed={searching === undefined ? feed : undefined}
         times={times}
         onShow={want}
-        selected={opened?.number}
+        selected={beside === "snapshot" && snapshot ? state.firstNumber - 1 : opened?.number}
         onSelect={open}
       />
     );
-  const panel = facts && (
+  const panel = contents && (
     <StreamPanel
       name={name}
-      facts={facts}
+      contents={contents}
       beside={beside}
       opened={opened}
       times={times}
+      keptFrom={keptFrom}
       canAppend={status.canAppend}
-      onOpenState={() => show("state")}
+      onOpen={show}
+      onDownload={setDownload}
       onClose={close}
     />
   );
@@ -111,9 +125,11 @@ export function StreamPage(
       <StreamHeading
         name={name}
         status={status}
+        contents={contents}
         isAppending={isAppending}
         onAppending={setAppending}
         onDetails={() => show("details")}
+        onDownload={setDownload}
         onEnd={setEnding}
       />
       <Toolbar
@@ -129,8 +145,25 @@ export function StreamPage(
         onPause={pause}
       />
       <Notes status={status} moved={moved} feedError={state.error} />
+      {facts && !isGone && <Beginning facts={facts} onOpenSnapshot={() => show("snapshot")} />}
       <Split from={from} beside={beside} panel={panel} onEscape={close}>{messages}</Split>
-      <ReadCommand name={name} from={from} beside={beside} isLive={!isPaused && !status.isClosed} />
+      {contents && !isGone && (
+        <ReadCommand
+          name={name}
+          contents={contents}
+          from={from}
+          beside={opened && (opened.message?.offset ?? -1) < keptFrom ? undefined : beside}
+          isLive={!isPaused && !status.isClosed}
+        />
+      )}
+      {contents && download && (
+        <DownloadDialog
+          name={name}
+          part={download}
+          contents={contents}
+          onClose={() => setDownload(undefined)}
+        />
+      )}
       {ending && (
         <EndDialog
           name={name}
@@ -168,6 +201,16 @@ function useFeed(name: StreamName, from: FeedStart, starts: number): {
   };
   useEffect(() => setPaused(false), [store]);
   return { state, feed, isPaused, pause };
+}
+
+/** Returns the offset before which the messages of a list are no longer in the stream. */
+function useKeptFrom({ facts, isGone, reload }: StreamStatus, { incarnation }: FeedState): number {
+  const isOther = facts !== undefined && (incarnation ?? facts.incarnation) !== facts.incarnation;
+  // The list may be the first to find a stream that was created again.
+  useEffect(() => {
+    if (isOther) reload();
+  }, [incarnation]);
+  return isGone || isOther ? Infinity : facts?.earliest ?? 0;
 }
 
 /** Says why the list may not show what the user expects. */
@@ -233,24 +276,4 @@ function Split(
       )}
     </div>
   );
-}
-
-/** The command that reads what the page shows: the open message, the state, or the list. */
-function ReadCommand(
-  { name, from, beside, isLive }: {
-    readonly name: StreamName;
-    readonly from: FeedStart;
-    readonly beside: SidePanel | undefined;
-    readonly isLive: boolean;
-  },
-) {
-  if (typeof beside === "number") {
-    return <Command path={`${streamPath(name)}?offset=${beside}&max_bytes=1`} />;
-  }
-  if (beside === "state") return <Command path={resourcePath(name, "state")} />;
-  const live = isLive ? "&live=sse" : "";
-  const query = from === "newest"
-    ? `last=10${live}`
-    : `offset=${from === "oldest" ? "-1" : from}${live}`;
-  return <Command path={`${streamPath(name)}?${query}`} live={isLive} />;
 }

@@ -1,11 +1,13 @@
 import { useEffect, useRef } from "preact/hooks";
+import type { Part } from "../api/reads.ts";
 import type { StreamName } from "../api/streams.ts";
 import { outboxOf } from "../messages/outbox.ts";
 import { Heading } from "../ui/heading.tsx";
 import { Icon } from "../ui/icon.tsx";
-import { Menu } from "../ui/menu.tsx";
+import { Menu, type MenuItem } from "../ui/menu.tsx";
 import { useStore } from "../ui/store.ts";
 import { Composer } from "./composer.tsx";
+import type { Contents } from "./contents.ts";
 import type { StreamStatus } from "./stream_status.ts";
 
 /** The ways to end a stream. */
@@ -13,13 +15,15 @@ export type Ending = "close" | "delete";
 
 /** The name of a stream with its actions, and below them the form to append a message. */
 export function StreamHeading(
-  { name, status, isAppending, onAppending, onDetails, onEnd }: {
+  { name, status, contents, isAppending, onAppending, onDetails, onDownload, onEnd }: {
     readonly name: StreamName;
     readonly status: StreamStatus;
+    readonly contents: Contents | undefined;
     /** Whether the user has opened the form. */
     readonly isAppending: boolean;
     readonly onAppending: (isAppending: boolean) => void;
     readonly onDetails: () => void;
+    readonly onDownload: (part: Part) => void;
     readonly onEnd: (ending: Ending) => void;
   },
 ) {
@@ -37,6 +41,11 @@ export function StreamHeading(
     onAppending(false);
     appendButton.current?.focus();
   };
+  const downloadItem = (part: Part): MenuItem => ({
+    text: `Download ${part}…`,
+    isDisabled: facts === undefined || isGone,
+    onChoose: () => onDownload(part),
+  });
   return (
     <>
       <Heading
@@ -53,6 +62,10 @@ export function StreamHeading(
         <Menu
           label="More actions"
           items={[
+            downloadItem("messages"),
+            ...contents?.snapshot ? [downloadItem("snapshot")] : [],
+            ...contents?.checkpoint ? [downloadItem("checkpoint")] : [],
+            ...contents?.fold ? [downloadItem("state")] : [],
             { text: "Close stream…", isDisabled: !canAppend, onChoose: () => onEnd("close") },
             {
               text: "Delete stream…",

@@ -11,6 +11,10 @@ export interface CurlRequest {
   readonly file?: string;
   /** Whether to print the response immediately, because it is endless. */
   readonly live?: boolean;
+  /** Whether the server responds with a redirect. */
+  readonly isRedirected?: boolean;
+  /** A file for the response. An error isn't saved there. */
+  readonly output?: string;
   /** Whether to read the token from the variable `TOKEN`. */
   readonly token?: boolean;
   /** Whether to write each option in its own line. */
@@ -19,11 +23,12 @@ export interface CurlRequest {
 
 /** Returns the `curl` command for a request. */
 export function curlCommand(request: CurlRequest): string {
-  const { url, headers = {}, data, file, live, token, inLines } = request;
+  const { url, headers = {}, data, file, live, isRedirected, output, token, inLines } = request;
   const byItself = data === undefined && file === undefined ? "GET" : "POST";
   const method = request.method ?? byItself;
   const first = ["curl"];
   if (live) first.push("-N");
+  if (isRedirected) first.push("-L");
   if (method === "HEAD") first.push("-I");
   else if (method !== byItself) first.push("-X", method);
   const options = [[...first, quoted(url)].join(" ")];
@@ -33,5 +38,6 @@ export function curlCommand(request: CurlRequest): string {
   }
   if (data !== undefined) options.push(`--data-raw ${quoted(data)}`);
   if (file !== undefined) options.push(`--data-binary ${quoted(`@${file}`)}`);
+  if (output !== undefined) options.push(`--fail -o ${quoted(output)}`);
   return options.join(inLines ? " \\\n  " : " ");
 }

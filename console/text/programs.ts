@@ -10,8 +10,9 @@ export type Language = typeof LANGUAGES[number];
  *
  * @param url URL of the stream
  * @param token whether the server needs an access token, from the variable `TOKEN`
+ * @param from the offset to start at
  */
-export function programOf(language: Language, url: string, token: boolean): string {
+export function programOf(language: Language, url: string, token: boolean, from = "-1"): string {
   const literal = JSON.stringify(url);
   if (language === "curl") {
     const header = token ? '-H "Authorization: Bearer $TOKEN" ' : "";
@@ -21,7 +22,7 @@ export function programOf(language: Language, url: string, token: boolean): stri
     const options = token ? ", { headers }" : "";
     return `const url = ${literal};
 ${token ? "const headers = { authorization: `Bearer ${process.env.TOKEN}` };\n" : ""}\
-let offset = "-1";
+let offset = "${from}";
 let closed = false;
 while (!closed) {
   const response = await fetch(
@@ -38,7 +39,7 @@ while (!closed) {
 
 url = ${literal}
 headers = {${token ? `"Authorization": f"Bearer {os.environ['TOKEN']}"` : ""}}
-offset, closed = "-1", False
+offset, closed = "${from}", False
 while not closed:
     query = f"?offset={offset}&live=long-poll"
     with urlopen(Request(url + query, headers=headers)) as response:

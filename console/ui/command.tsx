@@ -21,10 +21,15 @@ export function Command({ path, isWhole = false, ...request }: CommandProps) {
   if (path === undefined) return null;
   const url = clientUrlOf(path);
   const command = curlCommand({ ...request, url, token: hasToken, inLines: isWhole });
+  return <ShellCommand text={command} isWhole={isWhole} />;
+}
+
+/** Any command, with a button to copy it. */
+export function ShellCommand({ text, isWhole }: { text: string; isWhole: boolean }) {
   return (
     <div class={isWhole ? "command whole" : "command"}>
-      <code aria-label="Command">{visibleLines(command)}</code>
-      <CopyButton text={command} label="Copy the command" />
+      <code aria-label="Command">{visibleLines(text)}</code>
+      <CopyButton text={text} label="Copy the command" />
     </div>
   );
 }

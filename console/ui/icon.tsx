@@ -6,6 +6,7 @@ const PATHS = {
   close: "M4 4l8 8M12 4l-8 8",
   copy: "M5.5 5.5h7v7h-7zM10.5 3.5h-7v7",
   down: "M4 6.5 8 10.5l4-4",
+  download: "M8 3v7M5 7.5l3 3 3-3M3.5 13h9",
   key: "M9.5 9a3 3 0 1 0-2.6-1.5L2.5 12v1.5h2V12H6v-1.5h1.5L8 9.4M10.3 5.7h.01",
   more: "M3.5 8h.01M8 8h.01M12.5 8h.01",
   pause: "M5.5 3.5v9M10.5 3.5v9",

@@ -63,7 +63,7 @@ consoleTest("the console can be used with the keyboard", async ({ url }) => {
   await page.getByRole("row", { name: '"b3"' }).waitFor();
   await type(page, "Escape");
   await tabTo(page, "More actions");
-  await type(page, "Enter", "ArrowDown", "Enter");
+  await type(page, "Enter", "ArrowDown", "ArrowDown", "Enter");
   await see("Delete b?");
   await type(page, "Escape");
   assert.equal(await page.getByRole("dialog").count(), 0);

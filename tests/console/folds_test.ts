@@ -1,7 +1,9 @@
 /** States of folds in the console. */
 
+import assert from "node:assert/strict";
 import { moduleWith } from "../folds/modules.ts";
 import { consoleTest, createStream, openConsole, send } from "./console.ts";
+import { runShown } from "./shell.ts";
 
 consoleTest("a stream with a fold shows its state, which follows new messages", async ({ url }) => {
   const headers = { "content-type": "application/json" };
@@ -29,4 +31,35 @@ consoleTest("a failed fold shows its last good state as such", async ({ url }) =
   await using opened = await openConsole(url, "#/buckets/folds/stopped");
   await opened.press("Show the state");
   await opened.see("Last good state at 0");
+  assert.equal(await runShown(opened.page.getByRole("main"), "/state"), "");
+  await opened.press("Download…");
+  await opened.see("Download the last good state");
+  await Promise.all([opened.page.waitForEvent("download"), opened.press("Download")]);
+});
+
+consoleTest("a fold's error and lag come and go without new messages", async ({ url }) => {
+  await createStream(url, "folds/moody", "application/json", "[1,2]");
+  const bind = (body: Uint8Array<ArrayBuffer>) => {
+    const headers = { "content-type": "application/wasm", "stream-replace": "true" };
+    return send(`${url}/folds/moody/fold`, { method: "PUT", headers, body });
+  };
+  const working = moduleWith(), failing = moduleWith({ fold: 0x00 });
+  await bind(working);
+  await using opened = await openConsole(url, "#/buckets/folds/moody");
+  const { page, press, see } = opened, error = page.getByText("Error", { exact: true });
+  await see("All messages");
+  await bind(failing);
+  await error.waitFor();
+  await see("All but the last 4 bytes");
+  await bind(working);
+  await error.waitFor({ state: "detached" });
+  await see("All messages");
+
+  await press("Show the state");
+  await see("State at 4");
+  assert.equal(await runShown(page.getByRole("main"), "/state"), "2");
+  await bind(failing);
+  await see("Last good state at 0");
+  await send(`${url}/folds/moody/fold`, { method: "DELETE" });
+  await page.getByText("Last good state").waitFor({ state: "detached" });
 });

@@ -151,10 +151,11 @@ longConsoleTest("a seek outside of the messages says where they are", async ({ u
   const snapshot = { method: "PUT", headers: JSON_TYPE, body: "{}" };
   await send(`${url}/place/a/snapshot/${"4".padStart(20, "0")}`, snapshot);
   for (const place of [0, "10m"]) {
-    await press("Oldest");
-    await page.getByText("were deleted").waitFor({ state: "detached" });
+    await press("Newest");
     await seek(opened, place);
-    await see("The messages before 4 were deleted.");
-    await eventually(async () => await page.getByRole("row").count() === 2, "one message is left");
+    await page.waitForURL(/from=\d/);
+    await see("A snapshot has replaced the messages before 4.");
+    const isShown = async () => await page.getByRole("row").count() === 3;
+    await eventually(isShown, "the snapshot and one message are left");
   }
 });
