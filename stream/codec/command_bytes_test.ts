@@ -292,6 +292,26 @@ const entries: [name: string, command: Command, payload: string][] = [
     digest: "d",
     byClient: true,
   }, "00298d0112fb4279aa4b6457b0006664656d6f2f61056a746578742f706c61696e070319012c6164f6f601"],
+  [
+    "checkpoint",
+    {
+      type: "checkpoint",
+      key: "demo/a",
+      offset: 5,
+      contentType: "text/plain",
+      object,
+      digest: "d",
+      incarnation: "f.0.1",
+      provenIn: "f.0.1",
+      body: body("x"),
+    },
+    "00338c01183bfb4279aa4b6457b0006664656d6f2f61056a746578742f706c61696e070319012c616465662e302e3165662e302e3178",
+  ],
+  [
+    "drop_checkpoint",
+    { type: "drop_checkpoint", key: "demo/a", incarnation: "f.0.1" },
+    "001a8501183cfb4279aa4b6457b0006664656d6f2f6165662e302e31",
+  ],
   ["use_version 1", { type: "use_version", version: 1 }, "000d840113fb4279aa4b6457b00001"],
   ["use_version 2", { type: "use_version", version: 2 }, "000d840213fb4279aa4b6457b00002"],
   [

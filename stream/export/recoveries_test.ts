@@ -180,6 +180,20 @@ Deno.test("a snapshot can be published at offsets before and after a gap", async
   }
 });
 
+Deno.test("a checkpoint is refused at an offset that a recovery has lost", async () => {
+  const old = begin();
+  old.create("demo/a");
+  old.append("demo/a", "hello");
+  const life = await old.recovered("new");
+  life.append("demo/a", "again");
+  const object = { number: life.state.cold.nextNumber, term: 1, length: 3 };
+  const fields = { key: "demo/a", contentType: "text/plain", object, digest: "d" };
+  const save = (offset: number) => life.apply({ type: "checkpoint", ...fields, offset });
+  assert.partialDeepStrictEqual(save(8), { refused: "snapshot_beyond_tail" });
+  assert.partialDeepStrictEqual(save(10 + G), { ok: "published" });
+  assert.equal(life.state.checkpoint("demo/a")?.offset, 10);
+});
+
 Deno.test("proofs for offsets after a gap use the right position in the object", async () => {
   const old = begin();
   const contentType = "application/json";

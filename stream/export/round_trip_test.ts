@@ -293,6 +293,11 @@ Deno.test("GroupState.import() restores pending snapshots that change during the
   assert.ok(seen.has("RareParts.pending"));
 });
 
+Deno.test("GroupState.import() restores checkpoints that change during the export", async () => {
+  const seen = await checkHistories(fc.constant("checkpoints"), [SINCE.checkpoints]);
+  assert.ok(seen.has("RareParts.checkpoint"));
+});
+
 Deno.test("GroupState.import() restores small objects that change during the export", async () => {
   for (const name of ["snapshots", "swaps"] as const) {
     const seen = await checkHistories(fc.constant(name), [SINCE.smallObjects]);

@@ -169,7 +169,13 @@ Deno.test("a state that parks its streams behaves like one that doesn't", async 
   const given = fc.noBias(fc.record({
     steps: history(),
     extras: fc.array(extra, { minLength: 64, maxLength: 64 }),
-    feature: fc.oneof(feature(), feature(), copyFeature(), policyFeature()),
+    feature: fc.oneof(
+      feature(),
+      feature(),
+      copyFeature(),
+      policyFeature(),
+      fc.constant("checkpoints" as const),
+    ),
     upgradeAt: fc.constantFrom(0, 0, 0, 5, 15),
     seed: fc.nat(),
   }));

@@ -456,8 +456,18 @@ const publish: Maker = (state, one) => {
   };
 };
 
+const checkpoint: Maker = (state, one) => {
+  const stream = streamOf(state, one);
+  if (stream === undefined || state.commandVersion < SINCE.checkpoints) return undefined;
+  const { key, gaps, tail } = stream;
+  if (one(false, false, false, true)) return { type: "drop_checkpoint", key };
+  const object = { number: state.cold.nextNumber, term: 5, length: 7 };
+  const what = { contentType: "a/b", digest: one("d", "e"), body: bodyFor(state) };
+  return { type: "checkpoint", key, offset: offsetAt(gaps, one(0, tail, tail)), object, ...what };
+};
+
 const SNAPSHOTS: Maker[] = [
-  ...[append, append, publish, publish, publish],
+  ...[append, append, publish, publish, publish, checkpoint],
   ({ withPending }, one) => ({
     type: "promote",
     cuts: [...withPending].sort((a, b) => a.index - b.index).map((stream) => (
@@ -478,6 +488,7 @@ const FEATURES = {
   cursors: [...CURSORS, ...CURSORS, ...LIMITS],
   later: LATER,
   snapshots: [...SNAPSHOTS, ...SNAPSHOTS, ...CURSORS, ...CURSORS, ...FOLDS],
+  checkpoints: [...SNAPSHOTS, ...Array<Maker>(12).fill(checkpoint), ...LIMITS, ...FOLDS, ...COPIES],
   all: [...FOLDS, ...HOME, ...CURSORS, ...TABLES, ...LATER],
   drafts: [...COPIES, ...FOLDS],
   copiedHome: [...COPIES.slice(-2), ...HOME, ...HOME],

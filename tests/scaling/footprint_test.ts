@@ -174,6 +174,19 @@ const KINDS: Record<string, Kind> = {
     }],
     remove: (n) => [remove(n)],
   },
+  "streams with checkpoints": {
+    count: 5_000,
+    add: (n) => [create(n), {
+      type: "checkpoint",
+      key: keyOf(n),
+      offset: BODY.data.end,
+      contentType: nameOf(n, 16),
+      digest: nameOf(n, 44),
+      object: { number: 0, term: 0, length: BODY.data.end },
+      body: BODY,
+    }],
+    remove: (n) => [remove(n)],
+  },
   "producers": {
     count: 4 * COUNT,
     add: (

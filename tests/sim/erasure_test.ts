@@ -31,7 +31,7 @@ interface Promised {
   readonly old_data?: readonly string[];
 }
 
-/** A cluster with a secret in a shared object, in its journals, in a snapshot and in a scheduled message. */
+/** A cluster with a secret in a shared object, in its journals, in a snapshot, a checkpoint and a scheduled message. */
 class Given extends ClusterStage {
   static async with(options: ConfigInput, nodes = 1): Promise<Given> {
     const given = new Given(1, { nodes });
@@ -46,6 +46,7 @@ class Given extends ClusterStage {
     await given.append(node, "acme/kim", SECRET);
     await given.send(node, "PUT", "/acme/ann", "[1]");
     await given.send(node, "PUT", `/acme/ann/snapshot/${"2".padStart(20, "0")}`, `"${SECRET}"`);
+    await given.send(node, "PUT", "/acme/ann/checkpoint/2", `["${SECRET}"]`);
     await given.send(node, "POST", "/acme/ann", `"${SECRET}"`, { "stream-delay": "2592000" });
     return given;
   }

@@ -152,6 +152,25 @@ Deno.test("a command of the new version is refused until the upgrade is finished
   for (const node of stage.nodes) assert.ok("ok" in await bind(node));
 });
 
+Deno.test("a checkpoint is refused until the upgrade is finished, and deletes nothing", async () => {
+  const stage = await oldCluster(), key = "alpha/board", pieces = [Uint8Array.of(1)];
+  await stage.create(stage.node(1), key);
+  await stage.append(stage.node(1), key, "a");
+  const checkpoint = { key, incarnation: undefined, offset: 1, pieces, length: 1 };
+  const described = { contentType: "a/b", digest: "d", isCheckpoint: true };
+  const save = (node: SimNode) =>
+    stage.do(node, ({ snapshots }) => snapshots.publish({ ...checkpoint, ...described }));
+  for (const node of stage.nodes) {
+    await restart(stage, node);
+    assert.deepEqual(await save(node), { refused: "upgrade_unfinished" });
+  }
+  await finish(stage, stage.node(1));
+  for (const node of stage.nodes) {
+    assert.partialDeepStrictEqual(await save(node), { ok: "published" });
+    assert.equal(await stage.text(node, key), "a");
+  }
+});
+
 Deno.test("a new leader promotes a snapshot that became pending under an earlier one", async () => {
   const stage = new ClusterStage();
   await stage.start();

@@ -143,7 +143,9 @@ export class ReplicaChecker {
           )
             .flatMap(({ tail, rare }) => [
               tail - (rare?.earliest ?? 0),
-              ...[rare?.snapshot, ...rare?.pending ?? []].map((one) => one?.length ?? 0),
+              ...[rare?.snapshot, rare?.checkpoint, ...rare?.pending ?? []].map((one) =>
+                one?.length ?? 0
+              ),
             ]);
           for (const message of state.waiting.byStream.all()) {
             if (message.stream.bucket === bucket) sizes.push(weighMessage(message));

@@ -127,6 +127,12 @@ Deno.test("the checker finds a snapshot that deletes jobs", async () => {
   assert.match(await noticed(eager, SNAPSHOTS), /gets a snapshot instead of the messages/);
 });
 
+Deno.test("the checker finds a checkpoint that outlasts its deletion", async () => {
+  const kept = replacing((command) => command.type === "drop_checkpoint" ? NOTHING : command);
+  const runs = { features: ["checkpoints"], faults: [] };
+  assert.match(await noticed(kept, runs), /the checkpoint .*(instead of|is refused)/);
+});
+
 Deno.test("the checker finds a snapshot that stays pending", async () => {
   const idle = replacing((command) => command.type === "promote" ? NOTHING : command);
   assert.match(await noticed(idle, SNAPSHOTS), /is never promoted/);

@@ -6,6 +6,7 @@
 
 import { manyAnswers } from "./answers.ts";
 import { Audiences } from "./audience.ts";
+import { checkpoints } from "./checkpoints.ts";
 import { Editors } from "./documents.ts";
 import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
@@ -31,6 +32,7 @@ const scenes = new WeakMap<FeatureWorld, Scene>();
 export const FEATURES: Readonly<Record<string, Feature>> = {
   limits: row(limits),
   snapshots: row(snapshots),
+  checkpoints: row(checkpoints),
   folds: row(folds),
   trim: row(trimmingFolds),
   compact: row(compactingFolds),

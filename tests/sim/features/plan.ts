@@ -19,6 +19,7 @@ export const FOCUSED = {
   subscriptions: ["leases", "forks", "replace", "erase"],
   folds: ["failing_folds", "trim", "snapshots", "replace"],
   snapshots: ["snapshots", "deciding_workers", "lone_workers", "forks"],
+  checkpoints: ["checkpoints", "snapshots", "forks", "replace", "lone_workers"],
   audiences: ["audience", "tokens"],
 } as const;
 
