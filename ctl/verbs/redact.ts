@@ -8,6 +8,7 @@ import { describePath, ursulaStream } from "../copy/ursula_reader.ts";
 import { CliError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { plural } from "../output.ts";
+import { dropCheckpoint } from "../redact/checkpoint.ts";
 import { maskedStream } from "../redact/masked_stream.ts";
 import { captureRedactable, deadLetterStreamsOf } from "../redact/obstacles.ts";
 import { PatientRemote } from "../redact/patient_remote.ts";
@@ -51,6 +52,16 @@ export async function redact(
   const checking = { binary, usesCmd: machine.usesCmd, onPiece: progress("searched") };
   const matches = await check(remote, key, found.stream, secret, checking)
     .catch(failUnchanged);
+  // With a match, the checkpoint goes with the old stream.
+  if (matches === 0) {
+    const hadCheckpoint = await dropCheckpoint(remote, key, { isDryRun: !yes });
+    const done = yes
+      ? "its checkpoint isn't searched, and was deleted"
+      : "its checkpoint isn't searched; to delete it, add --yes";
+    throw new CliError(
+      `nothing was masked: found no match; ${NOT_FOUND}${hadCheckpoint ? `; ${done}` : ""}`,
+    );
+  }
   const result = { stream: `/${key}`, matches, masked: yes };
   const places = plural(matches, "place");
   if (!yes) {
@@ -106,7 +117,6 @@ async function check(
   }
   const plain = ursulaStream(remote, name, stream);
   const { matches, isInBinary } = await search(plain, secret, onPiece);
-  if (matches === 0) throw new CliError(`found no match; ${NOT_FOUND}`);
   if (isInBinary && !binary) {
     throw new CliError(
       "the secret is in binary data, such as a document with checksums, which masking can make " +
@@ -114,7 +124,7 @@ async function check(
         "new stream, or add --binary to mask it anyway",
     );
   }
-  if (secret.hasStars && await hasSecret(maskedStream(plain, secret))) {
+  if (matches > 0 && secret.hasStars && await hasSecret(maskedStream(plain, secret))) {
     throw new CliError("the masks would form the secret again; leave out the * at its ends");
   }
   return matches;

@@ -131,6 +131,22 @@ Deno.test("redact counts, and with --yes masks the secret and changes nothing el
   await assertRefused(node(), path, /no match; a secret that is split over JSON messages/);
 });
 
+Deno.test("redact --yes deletes the checkpoint, also without a match", async () => {
+  for (const [path, message] of [["/saved/match", SECRET], ["/saved/other", "other"]] as const) {
+    const { headers } = await create(path, [message]), checkpoint = `${path}/checkpoint`;
+    const at = `${checkpoint}/${headers.get("stream-next-offset")}`;
+    await must(node(), "PUT", at, JSON_TYPE, JSON.stringify(btoa(SECRET)));
+    const counted = await redact(node(), path, { args: [] });
+    assert.equal((await ask(node(), "GET", checkpoint)).status, 200);
+    const { code, stderr } = await redact(node(), path);
+    assert.equal((await ask(node(), "GET", checkpoint)).status, 404);
+    assert.equal(code, message === SECRET ? 0 : 1);
+    if (message === SECRET) continue;
+    assert.match(counted.stderr, /its checkpoint isn't searched; to delete it, add --yes/);
+    assert.match(stderr, /found no match; .* its checkpoint isn't searched, and was deleted/);
+  }
+});
+
 Deno.test("redact masks a secret across byte messages and pages", async () => {
   const path = "/bytes/output", padding = "x".repeat(2 ** 20 - 4);
   await must(node(), "PUT", `/v1/stream${path}`, BYTES, padding);
