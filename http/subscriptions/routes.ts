@@ -113,7 +113,10 @@ const SETTINGS = named(
       streams: optional(PATHS),
       wake_stream: optional(WAKE_STREAM),
       since: optional(nullable(
-        text("Also delivers existing messages: `beginning`, a time, or a duration such as `10m`."),
+        text(
+          "Also delivers existing messages: `beginning`, a time, or a duration such as `10m`. " +
+            "Only `beginning` starts before a snapshot, where a read gets 410.",
+        ),
       )),
       ...CHANGEABLE,
     },
