@@ -54,8 +54,9 @@ export function findPathBelow(
   const isOfProtocol = bucket === "v1" && (
     id === "stream" || id === "append-batch" ||
     (id === "streams" && resource === "later") ||
-    // Its checkpoint could be saved, but neither read nor deleted.
-    (id === "proxy" && (argument === undefined || resource === "checkpoint"))
+    (id === "proxy" && argument === undefined) ||
+    // On 0.12.0, `/v1/state/checkpoint` and `/v1/streams/checkpoint` are the stream `checkpoint`.
+    (["proxy", "state", "streams"].includes(id) && resource === "checkpoint")
   );
   if (isOfBucket || isOfProtocol || bucket === "__ursula") return undefined;
   const last = argument === undefined ? "" : `/${segmentOf(argument)}`;
