@@ -69,7 +69,8 @@ class SubscribeOptions(SubscriptionSettings, total=False):
     """Tells workers of new events, unless there is a `webhook`. Created if necessary. By default,
     the one that the subscription has, or `_wakes/NAME` with a limit on its size."""
     since: datetime | timedelta | Literal["beginning"] | None
-    """Include events that the streams already have."""
+    """Include events that the streams already have. `beginning` starts with each stream's snapshot,
+    whereas a time only includes the messages that still exist."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -228,7 +229,8 @@ class AsyncSubscription:
 
         Args:
             on_snapshot: Called with the state and the name of the stream if a snapshot has replaced
-                unprocessed events. Without it, `events_lost` is logged.
+                unprocessed events, as in a replay from the beginning. Without it, `events_lost` is
+                logged. If it raises, the stream waits for the next call, without a dead letter.
             stop: An `asyncio.Event` for graceful shutdown. Set it to stop taking new events, and
                 return when running handlers have ended.
             grace: How long running handlers can continue after `stop` before they are cancelled.
