@@ -247,6 +247,9 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
             await loop(stream, command, call)
         case "appendSource":
             await done(stream.extend(source_of(command["messages"], command.get("fails", False))))
+        # Only `read()` can be told that the program builds a state from the beginning.
+        case "read" if command.get("snapshots") and "from" not in command:
+            await loop(stream, {**command, "onGap": True}, call)
         case "read":
             await read(stream, command, call)
         case "last":
@@ -277,16 +280,23 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
 
 
 async def loop(stream: AsyncStream[Any], settings: Json, call: Call) -> None:
-    def emit(messages: list[object], *, skipped: bool = False) -> None:
-        batch = {"messages": messages, "offset": "", "skipped": skipped, "snapshot": None}
+    def emit(**fields: object) -> None:
+        batch = {"messages": [], "offset": "", "skipped": False, "snapshot": None, **fields}
         call.write(event={"batch": batch})
 
-    on_gap = (lambda: emit([], skipped=True)) if settings.get("onGap") else None
-    on_snapshot = (lambda _: None) if settings.get("snapshots") else None
-    start = settings.get("from")
-    emit(
-        await collect(stream.read(start=start, live=False, on_snapshot=on_snapshot, on_gap=on_gap))
+    messages: Any = stream.read(
+        start=settings.get("from"),
+        live=False,
+        max_bytes=settings.get("maxBytes"),
+        on_snapshot=(lambda state: emit(snapshot=state)) if settings.get("snapshots") else None,
+        on_gap=(lambda: emit(skipped=True)) if settings.get("onGap") else None,
     )
+    if IS_ASYNC:
+        async for message in messages:
+            emit(messages=[message])
+    else:
+        for message in messages:
+            emit(messages=[message])
 
 
 async def read(stream: AsyncStream[Any], settings: Json, call: Call) -> None:
