@@ -319,6 +319,21 @@ Deno.test("a read says over the line, too, with which snapshot its stream begins
   close();
 });
 
+Deno.test("a read gets the checkpoint from another thread, too", async () => {
+  const { access, until, close } = await line();
+  await until(access.submit(1, appendOf(REMOTE, "before")));
+  const object = { number: 1, term: 1, length: 2 };
+  await until(access.submit(1, { type: "stage", object, at: 0, body: bodyOf("{}") }));
+  const what = { offset: 6, contentType: "text/plain", digest: "d" };
+  const saved = await until(access.submit(1, { type: "checkpoint", key: REMOTE, object, ...what }));
+  assert.partialDeepStrictEqual(saved, { ok: "published" });
+  const request = { ...read(REMOTE), from: "now", maxBytes: 0, wantsCheckpoint: true } as const;
+  const result = await until(access.read(1, request));
+  assert.ok("plan" in result);
+  assert.deepEqual(result.plan.checkpoint, { ...what, ...object });
+  close();
+});
+
 Deno.test("close() tells a command that left from one that did not", async () => {
   const { access, near, close } = await line();
   const sent = access.submit(1, appendOf(REMOTE, "sent"));
