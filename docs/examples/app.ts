@@ -1,6 +1,9 @@
 // What the example apps have in common: an Ursula inside, and a web server in front of it.
 
+import { once } from "node:events";
 import { readFile } from "node:fs/promises";
+import http from "node:http";
+import https from "node:https";
 import process from "node:process";
 import { createNode } from "@ursula/server";
 import { serve } from "srvx";
@@ -36,12 +39,19 @@ export async function servePage(app: string, port: number, ursula: string): Prom
   });
 }
 
+// Unlike `fetch()`, this leaves compressed responses as they are.
 async function forward(request: Request, to: URL): Promise<Response> {
   const { method, signal } = request;
-  const headers = new Headers(request.headers);
-  // Node would unpack a compressed response, and still say that it is compressed.
-  headers.set("accept-encoding", "identity");
-  const body = method === "GET" || method === "HEAD" ? null : await request.arrayBuffer();
-  return await fetch(to, { method, headers, body, signal })
-    .catch(() => new Response(null, { status: 502 }));
+  const headers = { ...Object.fromEntries(request.headers), host: to.host };
+  const body = await request.bytes();
+  const sent = (to.protocol === "https:" ? https : http).request(to, { method, headers, signal });
+  sent.on("error", () => {}); // After the response has begun, its body reports the error.
+  const [answer] = await once(sent.end(body), "response").catch(() => []);
+  if (!answer) return new Response(null, { status: 502 });
+  const init = { status: answer.statusCode, headers: answer.headers };
+  if (method !== "HEAD" && ![204, 304].includes(init.status)) {
+    return new Response(ReadableStream.from(answer), init);
+  }
+  answer.resume();
+  return new Response(null, init);
 }
