@@ -40,7 +40,9 @@ forbidden
 `;
 
 Deno.test("the backend of the Expo guide only answers the user of its token", async () => {
-  assert.equal(await runExamples(await readProjectFile(PAGE) + ASK, PAGE), 6);
+  const [model] = /^```ts model\.ts\n[^]*?^```\n/m.exec(await readProjectFile("docs/answers.md")) ??
+    [];
+  assert.equal(await runExamples(model + await readProjectFile(PAGE) + ASK, PAGE), 7);
 });
 
 Deno.test("the app of the Expo guide uses AppState, which React Native only loads then", async () => {
