@@ -226,7 +226,7 @@ for (const [page = "", file] of isLong ? SERVERS : []) {
   });
 }
 
-for (const name of isLong ? ["document", "support", "dashboard"] : []) {
+for (const name of isLong ? ["document", "support", "dashboard", "whiteboard"] : []) {
   Deno.test(`the example ${name} works on Node`, async () => {
     const markdown = await readProjectFile("docs/examples/README.md");
     await run(project, ["npm", "install", ...QUIET, ...installsOf(markdown)], after);
