@@ -29,6 +29,7 @@ const PAGES = [
   "docs/answers-from-workers.md",
   "docs/client.md",
   "docs/cold-storage.md",
+  "docs/documents.md",
   "docs/embedding.md",
   "docs/folds.md",
   "docs/http-api.md",

@@ -1,0 +1,79 @@
+/** Runs the code of `docs/documents.md` on streams that have a past. */
+
+import assert from "node:assert/strict";
+import { readProjectFile } from "../conventions/source.ts";
+import { runExamples } from "./examples.ts";
+import { blocksOf } from "./page.ts";
+
+const PAGE = "docs/documents.md";
+const blocks = blocksOf(await readProjectFile(PAGE));
+const codeWith = (text: string): string =>
+  blocks.find(({ code }) => code.includes(text))?.code ?? assert.fail(`no block has ${text}`);
+
+/** Runs a program next to the page's `account.ts`, and compares its output. */
+async function check(program: string, prints: string): Promise<void> {
+  const page = [["ts account.ts", codeWith("function load")], ["ts run", program], ["text", prints]]
+    .map(([info, text]) => `\`\`\`${info}\n${text}\n\`\`\`\n`);
+  assert.equal(await runExamples(page.join(""), PAGE), 2);
+}
+
+Deno.test("load() uses a checkpoint of its version, and refuses an incomplete history", () =>
+  check(
+    `
+import { load, ursula } from "./account.ts";
+const account = ursula.stream("bank/kim");
+const show = (from) => load(account, from).then(({ state }) => state.balance, (error) => error.message)
+  .then(console.log);
+await account.create();
+await show();
+const { offset } = await account.append(50);
+await account.append(2);
+for (const version of [1, 0]) {
+  await account.saveCheckpoint({ version, balance: 700 }, offset);
+  await show();
+}
+await account.publishSnapshot({ version: 0, balance: 50 }, offset);
+await show();
+
+await account.delete();
+await account.create({ maxBytes: 1 });
+await account.appendBatch([50, 2]);
+while ((await account.last(9)).messages.length > 1) await new Promise((go) => setTimeout(go, 50));
+for (const from of ["checkpoint", "beginning"]) await show(from);`,
+    "0\n702\n52\nmigrate the snapshot here\nevents are missing\nevents are missing",
+  ));
+
+Deno.test("the guide restores yesterday, and deletes only what is older than a month", () => {
+  const past = `
+const kim = ursula.stream("bank/kim"), times = [];
+const pause = () => new Promise((go) => setTimeout(go, 50));
+await kim.create();
+for (const amount of [100, 20, 3]) {
+  await pause();
+  times.push(new Date().toISOString());
+  await pause();
+  await kim.append(amount);
+}
+`;
+  const recipe = codeWith("asOf(").replace('"30d"', "times[1]").replace('"1d"', "times[2]");
+  const after = `
+for await (const amount of kim.open({ live: false, onSnapshot: ({ balance }) => console.log(balance) })) {
+  console.log(amount);
+}`;
+  return check(past + recipe + after, "120\n100\n20\n3\n-3");
+});
+
+Deno.test("a Loro document loads from the guide's checkpoint and later updates", () => {
+  const again = `
+doc.getText("title").insert(6, " of Monday");
+doc.commit();
+await updates.close();
+const other = new LoroDoc();
+const reader = updates.open({ from: "checkpoint", onSnapshot: (state) => other.import(state) });
+for await (const text of reader) {
+  console.log(other.getText("title").toString());
+  other.import(Uint8Array.fromBase64(text));
+}
+console.log(other.getText("title").toString());`;
+  return check(codeWith("LoroDoc") + again, "Agenda\nAgenda\nAgenda of Monday");
+});
