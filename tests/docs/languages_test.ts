@@ -22,18 +22,18 @@ const example = (commands: readonly string[], prints?: string) =>
   `\n\`\`\`sh\n${commands.join("\n")}\n\`\`\`\n${prints ? `\`\`\`text\n${prints}\n\`\`\`\n` : ""}`;
 
 /**
- * The first program continues, and a second one begins with the snapshot and a later message. On a
- * closed stream, the program exits.
+ * The first program continues, and a second one begins with the checkpoint. On a closed
+ * stream, the program exits.
  */
 const TOTAL = example([
-  "until curl -sfL -w '\\n' http://127.0.0.1:5437/shop/sales/snapshot; do sleep 0.1; done",
+  "until curl -sf -w '\\n' http://127.0.0.1:5437/shop/sales/checkpoint; do sleep 0.1; done",
   RESTART,
   post("shop/sales", { amount: 5 }),
   "grep -m 1 'total 12' <(tail -F total.log)",
-  "head -n 1 <(./total)",
+  "head -n 2 <(./total)",
   close("shop/sales"),
   "timeout 20 ./total && echo exited",
-], "7\ntotal 12\ntotal 12\ntotal 12\nexited");
+], "7\ntotal 12\ntotal 7\ntotal 12\ntotal 7\ntotal 12\nexited");
 
 /** A signature with the right form, time and key. */
 const FORGED = example([
