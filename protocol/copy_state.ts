@@ -106,6 +106,11 @@ export interface CopiedCursor {
    * own. The subscription must then exist, and its cursor is set even if that moves it back.
    */
   readonly exact?: boolean | undefined;
+  /**
+   * Set for a delayed cursor if workers of the source have processed all that its snapshot has
+   * replaced. Otherwise, a position before the target's snapshot begins with that snapshot.
+   */
+  readonly skips_snapshot?: boolean | undefined;
 }
 
 /** What writers and workers have stored in a stream, besides messages. */

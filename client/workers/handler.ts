@@ -122,8 +122,9 @@ export type HandlerOptions = Omit<ProcessOptions, "batchSize">;
 /** What `consume()` does with a snapshot. */
 export interface SnapshotHandling<S = unknown> {
   /**
-   * Called if a snapshot has replaced events that nobody has processed. Without this function,
-   * `onError` gets `events_lost`.
+   * Called if a snapshot has replaced events that the subscription hasn't processed, as with
+   * `since: "beginning"`. Without this function, `onError` gets `events_lost`. If it throws, the
+   * stream waits until a later call succeeds: a snapshot never becomes a dead letter.
    */
   readonly onSnapshot?: ((state: S, stream: string) => unknown) | undefined;
 }

@@ -40,7 +40,8 @@ export interface SubscribeOptions extends RequestOptions {
   readonly deadLetterStream?: string | undefined;
   /**
    * Backfills existing events since a time, such as `2030-01-31T14:05:00Z` or `10m`. Use
-   * `beginning` for all events.
+   * `beginning` for all events, starting with each stream's snapshot. A time only covers the
+   * messages that still exist.
    */
   readonly since?: string | undefined;
 }

@@ -5,11 +5,14 @@
  * @module
  */
 
+import type { SourceDescription } from "./source.ts";
 import type { TargetCursor } from "./subscriptions.ts";
 
 interface Delayed {
   readonly incarnation: string;
   readonly cursors: readonly TargetCursor[];
+  /** Where the stream's messages began when the cursors were read. */
+  readonly first: number;
   /** The round in which the cursors were read from the source. */
   readonly round: number;
 }
@@ -54,23 +57,27 @@ export class CursorDelay {
    */
   substitute(
     name: string,
-    incarnation: string,
+    { incarnation, first_position: first }: SourceDescription,
     cursors: readonly TargetCursor[],
   ): TargetCursor[] | undefined {
     if (!this.isEnabled || cursors.length === 0) return undefined;
     const known = this.#delayed.get(name), isKnown = known?.incarnation === incarnation;
     const safe = isKnown && known.round < this.#completeRound ? known.cursors : undefined;
     if (JSON.stringify(safe) === JSON.stringify(cursors)) return undefined;
-    if (!isKnown || safe) this.#delayed.set(name, { incarnation, cursors, round: this.#round });
-    return cursors.map(({ subscription, version, exact }) => {
+    if (!isKnown || safe) {
+      this.#delayed.set(name, { incarnation, cursors, first, round: this.#round });
+    }
+    return cursors.map(({ subscription, version, exact, position }) => {
       const older = safe?.find((one) =>
         one.subscription === subscription && one.version === version
       );
+      // The delay alone must not put a cursor before a snapshot, or workers would report a loss.
+      const skips_snapshot = position >= first && (!older || older.position >= (known?.first ?? 0));
       // Without an older cursor, send position 0 and no `exact`. The target only moves a cursor
       // back if `exact` is set, so its cursor stays where it is.
       return older
-        ? { ...older, exact }
-        : { subscription, version, position: 0, letters: [], adopted: [] };
+        ? { ...older, exact, skips_snapshot }
+        : { subscription, version, position: 0, letters: [], adopted: [], skips_snapshot };
     });
   }
 }

@@ -473,7 +473,7 @@ export class Visit {
       delayedCursors: () =>
         rewinds || plan.is === "replace"
           ? undefined
-          : cursorDelay.substitute(this.#listed.name, description.incarnation, cursors),
+          : cursorDelay.substitute(this.#listed.name, description, cursors),
       name: this.#to,
       onPiece: ({ bytes, lengths }) => {
         options.report.add(lengths.length, bytes.length);

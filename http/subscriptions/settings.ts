@@ -6,6 +6,8 @@ import {
   DELIVERY_KINDS,
   isPattern,
   type ParallelSettings,
+  PAST_BEGINNING,
+  PAST_TIME_MIN,
   pathIn,
   PATTERN_LENGTH_MAX,
   type StreamKey,
@@ -104,10 +106,10 @@ export function parseSubscription(
 /** Parses `since`. Returns the time from which to deliver existing messages, or an error text. */
 function parsePast(since: unknown, nowMs: number): number | undefined | string {
   if (since === undefined) return undefined;
-  if (since === "beginning") return 0;
+  if (since === "beginning") return PAST_BEGINNING;
   const time = typeof since === "string" ? parseSince(since) : undefined;
   if (time === undefined) return "since must be beginning, a time or a duration such as 10m";
-  return time.isAgo ? Math.max(0, nowMs - time.ms) : time.ms;
+  return Math.max(PAST_TIME_MIN, time.isAgo ? nowMs - time.ms : time.ms);
 }
 
 /** Hashes the settings, to recognize a repeated request. `since` isn't part of them. */

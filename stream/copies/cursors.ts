@@ -5,9 +5,10 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { GroupData } from "../group_data.ts";
 import { earliestOf, type Stream } from "../stream.ts";
-import type { CursorSet } from "../subscriptions/cursor_set.ts";
+import { BEFORE_SNAPSHOT, type CursorSet, isBeforeSnapshot } from "../subscriptions/cursor_set.ts";
 import { beginningFor, dropCursor } from "../subscriptions/cursor_table.ts";
 import type { OpenLetter } from "../subscriptions/letters.ts";
 import type { StreamKey } from "../types.ts";
@@ -64,24 +65,27 @@ export function lacksSubscription(
  * step's messages, unless `wakes` is set.
  *
  * @param from position of the first message that subscriptions haven't seen
+ * @param isNew whether they haven't seen the stream at all, and so not its snapshot either
  */
 export function installCursors(
   state: GroupData,
   stream: Stream,
   from: number,
   { cursors = [], wakes = false, live = false }: Manifest,
+  isNew: boolean,
 ): void {
   const { cursorSets, index, stampMs } = state;
   if (stream.tail > from) cursorSets.appended(stream, from, index, stampMs, !wakes);
+  const unseen = isNew && state.commandVersion >= SINCE.deliveringSnapshots ? 0 : from;
   const byId = new Map(cursors.map((cursor) => [cursor.subscription, cursor]));
   for (const cursorSet of cursorSets.of(stream)) {
     const copied = byId.get(cursorSet.id);
-    if (copied !== undefined) install(state, cursorSet, stream, from, copied, live);
+    if (copied !== undefined) install(state, cursorSet, stream, unseen, copied, live);
   }
 }
 
 function install(
-  { cursorSets, stampMs }: GroupData,
+  { commandVersion, cursorSets, stampMs }: GroupData,
   cursorSet: CursorSet,
   stream: Stream,
   from: number,
@@ -106,7 +110,10 @@ function install(
   const open = copied.letters.filter(({ to, replay }) =>
     to > own || replay || table?.get(stream, to)
   );
-  const position = Math.min(tail, Math.max(first, own, copied.position));
+  const reached = Math.max(own, copied.position);
+  const needsSnapshot = commandVersion >= SINCE.deliveringSnapshots && !copied.skips_snapshot &&
+    isBeforeSnapshot(stream, reached);
+  const position = needsSnapshot ? BEFORE_SNAPSHOT : Math.min(tail, Math.max(first, reached));
   const letters: OpenLetter[] = [
     ...open.map(({ from, to, retried, replay, incarnation, offset }) => ({
       from: Math.max(from, first),

@@ -56,6 +56,7 @@ const cursor = {
   letters: list(record(letter)),
   adopted: list(uint),
   exact: optional(flag),
+  skips_snapshot: optional(flag),
 };
 
 export type Publication = ObjectOf<typeof publication>;

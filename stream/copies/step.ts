@@ -52,6 +52,8 @@ export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">)
   state.exportHook?.preserve(found);
   if (copy !== undefined) prepareExtension(state, found, copy);
   const from = publication || spliced ? earliestOf(found) : found.tail;
+  const isNew = publication !== undefined ||
+    !spliced && found.rare?.copy === undefined && from === earliestOf(found);
   const firstPosition = publication && state.commandVersion >= SINCE.firstPositions
     ? Math.min(from, publication.replaces?.tail ?? from) || undefined
     : undefined;
@@ -71,7 +73,7 @@ export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">)
   if (manifest.closed) close(state, stream);
   markCopy(state, stream, manifest, firstPosition);
   if (!isDraft(stream.key)) {
-    installCursors(state, stream, from, manifest);
+    installCursors(state, stream, from, manifest, isNew);
     state.changes.copies.note(stream.key, state.index);
     state.changed.add(stream.key);
   }

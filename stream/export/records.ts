@@ -245,7 +245,13 @@ export const RECORDS = {
     past: since(
       6,
       optional(
-        group({ mark: number, end: number, sinceMs: number, after: since(17, optional(text)) }),
+        group({
+          mark: number,
+          end: number,
+          sinceMs: number,
+          after: since(17, optional(text)),
+          hasSnapshots: since(24, optional(flag)),
+        }),
       ),
     ),
     begun: since(7, optional(list(number))),
@@ -365,7 +371,9 @@ export const RECORDS = {
    * For failed events of the preceding cursor set: whether to retry after a custom pause or to give
    * up, instead of using the standard backoff.
    */
-  decisions: record(40, { rows: rows(300, { key: text, decision: oneOf("pause", "give_up") }) }),
+  decisions: record(40, {
+    rows: rows(300, { key: text, decision: oneOf("pause", "give_up", "block") }),
+  }),
   /**
    * Scheduled messages. These records come after all streams. `stream` is the log index at which
    * the message's stream was created.

@@ -7,7 +7,7 @@
 import type { Loss, ParallelSettings } from "../commands.ts";
 import { isDraft } from "../copies/drafts.ts";
 import { offsetAt } from "../gaps.ts";
-import type { Stream } from "../stream.ts";
+import { earliestOf, type Stream } from "../stream.ts";
 import { compareUtf8 } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import { bucketOf } from "../write/buckets.ts";
@@ -51,6 +51,8 @@ export interface Backfill {
   readonly end: number;
   /** Messages from before this group time are skipped. */
   readonly sinceMs: number;
+  /** Whether it begins with each stream's snapshot. Since command version 24. */
+  readonly hasSnapshots: boolean | undefined;
 }
 
 /**
@@ -63,12 +65,15 @@ export interface Risk {
   readonly messages: number;
 }
 
+/** The position of a hold that begins with the stream's snapshot. Since command version 24. */
+export const BEFORE_SNAPSHOT = -1;
+
 /**
  * Unprocessed events (jobs) of a copied stream, which workers don't get until an operator releases
  * them. See `copies/cursors.ts`.
  */
 export interface Hold {
-  /** Position of the first event that is withheld from workers. */
+  /** Position of the first event that is withheld from workers, or {@linkcode BEFORE_SNAPSHOT}. */
   readonly position: number;
   /**
    * Whether an append to the stream also releases the events. An append shows that the application
@@ -229,6 +234,11 @@ export function awaitsBackfill({ past }: CursorSet, { index, key, bucket }: Stre
   if (past === undefined || index > past.end) return false;
   if (past.after === undefined) return index > past.mark;
   return (compareUtf8(bucket.id, bucketOf(past.after)) || compareUtf8(key, past.after)) > 0;
+}
+
+/** Whether a worker at `position` has to load the stream's snapshot first. An empty one has no state. */
+export function isBeforeSnapshot(stream: Stream, position: number): boolean {
+  return position < earliestOf(stream) && (stream.rare?.snapshot?.length ?? 0) > 0;
 }
 
 /** Moves a stream to the end of the queue, or drops its cursor if it has no work left. */

@@ -25,7 +25,13 @@ import { Tally } from "../tally.ts";
 import type { StreamKey } from "../types.ts";
 import { weighCursorSet, weighPositions } from "../weights.ts";
 import { CursorIndex } from "./cursor_index.ts";
-import { awaitsBackfill, type CursorSet, enqueue } from "./cursor_set.ts";
+import {
+  awaitsBackfill,
+  BEFORE_SNAPSHOT,
+  type CursorSet,
+  enqueue,
+  isBeforeSnapshot,
+} from "./cursor_set.ts";
 import { Queue } from "./queue.ts";
 import type { CursorSavepoint } from "./savepoint.ts";
 
@@ -385,6 +391,15 @@ export class CursorTable {
     }
   }
 
+  /** Called when a snapshot has replaced messages. Holds among them now begin with it, as cursors do. */
+  replaced(stream: Stream): void {
+    for (const { held } of this.size === 0 ? [] : this.of(stream)) {
+      const hold = held?.get(stream);
+      if (hold === undefined || !isBeforeSnapshot(stream, hold.position)) continue;
+      held?.set(stream, { ...hold, position: BEFORE_SNAPSHOT });
+    }
+  }
+
   /** Called when a stream has ended. Removes its cursors. */
   ended(stream: Stream): void {
     for (const savepoint of this.savepoints) savepoint.forget(stream);
@@ -436,8 +451,14 @@ export function dropCursor(cursorSet: CursorSet, stream: Stream): void {
  * otherwise undefined. A start time in cold data rounds down to its range, as no object is read.
  */
 export function beginningFor(cursorSet: CursorSet, stream: Stream): number | undefined {
-  const hold = cursorSet.held?.get(stream);
-  if (hold !== undefined) return Math.max(earliestOf(stream), hold.position);
-  if (cursorSet.past === undefined || !awaitsBackfill(cursorSet, stream)) return undefined;
-  return Math.max(earliestOf(stream), olderThan(stream, cursorSet.past.sinceMs));
+  const hold = cursorSet.held?.get(stream), { past } = cursorSet;
+  if (hold !== undefined) return startAt(stream, hold.position);
+  if (past === undefined || !awaitsBackfill(cursorSet, stream)) return undefined;
+  return startAt(stream, past.hasSnapshots ? BEFORE_SNAPSHOT : olderThan(stream, past.sinceMs));
+}
+
+/** Moves a position to what the stream still has. Workers find a snapshot by a read at 0. */
+function startAt(stream: Stream, position: number): number {
+  const loadsSnapshot = position === BEFORE_SNAPSHOT && isBeforeSnapshot(stream, 0);
+  return loadsSnapshot ? 0 : Math.max(earliestOf(stream), position);
 }

@@ -18,7 +18,7 @@ import { olderThan } from "../read/times.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
-import { addRisk, type CursorSet } from "./cursor_set.ts";
+import { addRisk, type CursorSet, isBeforeSnapshot, type Risk } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
 import { countBetween } from "./message_counts.ts";
 import type { Retry } from "./queue.ts";
@@ -51,6 +51,13 @@ export function countLosses(state: GroupData, stream: Stream, position: number):
       : from;
     lose(from, readTo, claimedBy);
     lose(readTo, stream.tail, 0);
+    // A stream that only has a snapshot expires, so there is no event to count for it.
+    const losesSnapshot = state.commandVersion >= SINCE.deliveringSnapshots &&
+      earliestOf(stream) === stream.tail && isBeforeSnapshot(stream, from);
+    if (losesSnapshot) {
+      const range = { from, to: stream.tail, messages: 1 };
+      loseMessages(state, cursorSet, stream, range, isClaimed ? claimedBy : 0);
+    }
   }
 }
 
@@ -105,21 +112,32 @@ function loseLetters(
  * read them and may still finish them, so they are only recorded as at risk.
  */
 function loseRange(
-  { stampMs }: GroupData,
+  state: GroupData,
   cursorSet: CursorSet,
   stream: Stream,
   start: number,
   end: number,
   generation: number,
 ): void {
-  const first = Math.max(start, earliestOf(stream)), { key, gaps } = stream;
+  const first = Math.max(start, earliestOf(stream));
   if (first >= end) return;
   // Don't use flushed data that is still in memory. It differs between replicas, and all replicas
   // must get the same count.
   const messages = Math.max(1, countBetween(stream, first, end, noneKnown));
+  loseMessages(state, cursorSet, stream, { from: first, to: end, messages }, generation);
+}
+
+/** Like {@linkcode loseRange}, for a known number of messages between two positions. */
+function loseMessages(
+  { stampMs }: GroupData,
+  cursorSet: CursorSet,
+  { key, gaps }: Stream,
+  { from, to, messages }: Risk,
+  generation: number,
+): void {
   if (generation === 0) return addLoss(cursorSet, key, messages, stampMs);
-  const [from, to] = [offsetAt(gaps, first), offsetAt(gaps, end)];
-  addRisk(cursorSet, generation, key, { from, to, messages });
+  const risk = { from: offsetAt(gaps, from), to: offsetAt(gaps, to), messages };
+  addRisk(cursorSet, generation, key, risk);
 }
 
 /** Adds to a subscription's count of messages that were deleted before a worker processed them. */

@@ -9,12 +9,12 @@ import type { GroupData } from "../group_data.ts";
 import { rowBytesOf } from "../hot/message_ends.ts";
 import { storageParts } from "../read/boundaries.ts";
 import { earliestOf, type Stream } from "../stream.ts";
-import type { CursorSet } from "./cursor_set.ts";
+import { type CursorSet, isBeforeSnapshot } from "./cursor_set.ts";
 import { retryOf } from "./retries.ts";
 
 /** Messages of a subscription in a group. */
 export interface MessageCounts {
-  /** Number of unacknowledged messages. */
+  /** Number of unacknowledged messages. A snapshot that workers have yet to load counts as one. */
   readonly messages: number;
   /**
    * How many of `messages` workers have: those given to the latest lease or, with `concurrency`, to
@@ -41,11 +41,13 @@ export function countMessages(state: GroupData, cursorSet: CursorSet): MessageCo
   for (const [stream, { position, claimedBy, offered }] of cursorSet.cursors) {
     if (position >= stream.tail) continue;
     if (++scanned > SCANNED_MAX) break;
-    messages += countBetween(stream, position, stream.tail, pinned);
+    const snapshots = isBeforeSnapshot(stream, position) ? 1 : 0;
+    messages += snapshots + countBetween(stream, position, stream.tail, pinned);
     const isClaimed = queue === undefined
       ? claimedBy === cursorSet.generation
       : claimedBy !== 0 && retryOf(queue, stream, claimedBy) === undefined;
-    if (isClaimed && claimedBy !== 0) claimed += countBetween(stream, position, offered, pinned);
+    if (!isClaimed || claimedBy === 0) continue;
+    claimed += snapshots + countBetween(stream, position, offered, pinned);
   }
   const share = scanned > SCANNED_MAX ? cursorSet.open / SCANNED_MAX : 1;
   const retries = [...queue?.retries.values() ?? []].flat();

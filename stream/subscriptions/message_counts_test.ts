@@ -103,7 +103,7 @@ Deno.test("the number of messages in objects is estimated", () => {
 });
 
 for (const isCold of [false, true]) {
-  Deno.test(`messages that a snapshot has replaced aren't counted; cold: ${isCold}`, () => {
+  Deno.test(`a snapshot counts as one message, whatever it has replaced; cold: ${isCold}`, () => {
     const { state, run, append, work, publish, counts } = given(1);
     append("jobs/0", [3, 4]);
     work("jobs/0", 1);
@@ -115,9 +115,9 @@ for (const isCold of [false, true]) {
       run({ type: "flush", object, ranges: [{ key, incarnation, from: 0, to: 7, at: 0 }] });
     }
     publish("jobs/0", 7);
-    assert.deepEqual(counts(), [2, 0]);
+    assert.deepEqual(counts(), [3, 1]);
     publish("jobs/0", 18);
-    assert.deepEqual(pendingIn(state, 0).map((one) => [one.streams, one.messages]), [[1, 0]]);
+    assert.deepEqual(pendingIn(state, 0).map((one) => [one.streams, one.messages]), [[1, 1]]);
     // The worker still has to load the snapshot, so the cursor stays in front of it.
     const [{ acked, tail, lost } = {}] = linkedStreams(state, ID, 2).streams;
     assert.deepEqual([acked, tail, lost], [0, 18, undefined]);
@@ -130,7 +130,7 @@ Deno.test("messages that a snapshot has replaced aren't counted if a fork still 
   work("jobs/0", 1);
   run({ type: "create", key: "jobs/a/b", closed: false, fork: { source: "jobs/0", subOffset: 0 } });
   publish("jobs/0", 7);
-  assert.deepEqual(counts(), [1, 1]);
+  assert.deepEqual(counts(), [2, 2]);
 });
 
 Deno.test("pendingIn() lists all subscriptions if the messages of one can't be counted", () => {

@@ -35,9 +35,17 @@ const MATCH_COST = 10;
  */
 const iterators = new WeakMap<Backfill, Iterator<Stream>>();
 
+/** The `past` of a subscription from the beginning, which starts with each stream's snapshot. */
+export const PAST_BEGINNING = 0;
+/** The `past` for the earliest time: all messages that exist, even those without a recorded time. */
+export const PAST_TIME_MIN = 1;
+
 /** Starts a backfill: a scan of the streams that exist now, for messages from `sinceMs` on. */
 export function newPast({ index, commandVersion }: GroupData, sinceMs: number): Backfill {
-  return { mark: 0, end: index, sinceMs, after: commandVersion < SINCE.parking ? undefined : "/" };
+  const after = commandVersion < SINCE.parking ? undefined : "/";
+  const past = { mark: 0, end: index, sinceMs, after, hasSnapshots: undefined };
+  if (commandVersion < SINCE.deliveringSnapshots || sinceMs > PAST_TIME_MIN) return past;
+  return { ...past, sinceMs: 0, hasSnapshots: sinceMs === PAST_BEGINNING || undefined };
 }
 
 /**

@@ -59,9 +59,10 @@ export interface FailureState {
 
 /**
  * What to do after a failure instead of the standard backoff. `pause`: wait for a custom time,
- * which the worker chose or which was randomized. `give_up`: stop retrying.
+ * which the worker chose or which was randomized. `give_up`: stop retrying. `block`: pause, and
+ * never give up, because the stream's snapshot is next. That one is since command version 24.
  */
-export type Decision = "pause" | "give_up";
+export type Decision = "pause" | "give_up" | "block";
 
 /** An event that was given up after failing, and is now queued for another attempt. */
 export interface Retry {
@@ -136,7 +137,7 @@ export class Queue {
       this.free.delete(stream);
       this.free.add(stream);
     } else {
-      const level = trouble.decision === "pause" ? undefined : levelOf(trouble);
+      const level = trouble.decision === undefined ? levelOf(trouble) : undefined;
       this.#paused.add(stream, trouble.untilMs, level);
     }
   }
@@ -238,6 +239,7 @@ export class Queue {
 
   #shouldGiveUp({ failures, expiries, decision }: FailureState): boolean {
     if (decision === "give_up") return true;
+    if (decision === "block") return false;
     const { maxAttempts = Infinity, deadLetters } = this.settings;
     return deadLetters !== undefined &&
       (failures >= maxAttempts || expiries >= maxAttempts + EXPIRIES_MORE);

@@ -13,7 +13,7 @@ import type { GroupData } from "../group_data.ts";
 import type { OfferedStream, Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
-import { type Cursor, type CursorSet, enqueue, moveTo } from "./cursor_set.ts";
+import { type Cursor, type CursorSet, enqueue, isBeforeSnapshot, moveTo } from "./cursor_set.ts";
 import { pauseMsOf, type Queue, type Retry, withJitter } from "./queue.ts";
 import { ackRetry, retryOf } from "./retries.ts";
 
@@ -376,6 +376,7 @@ function fail(
   const hasJitter = as === "expired" && commandVersion >= SINCE.crashHandling;
   const ownMs = hasJitter ? withJitter(pauseMsOf(trouble), group, index) : chosenMs;
   trouble.decision = givesUp ? "give_up" : ownMs === undefined ? undefined : "pause";
+  if (isBlocking(commandVersion, stream, position)) trouble.decision = "block";
   trouble.error = error ?? trouble.error;
   const end = until === undefined ? 0 : Math.min(positionAt(stream.gaps, until), stream.tail);
   if (end > position) trouble.end = end;
@@ -383,6 +384,14 @@ function fail(
   trouble.untilMs = pauseMs === 0 ? 0 : stampMs + pauseMs;
   queue.troubles.delete(stream);
   queue.troubles.set(stream, trouble);
+}
+
+/**
+ * Whether a failure at `position` must not be given up, because the stream's snapshot is next. The
+ * events after it only make sense with its state, and a retry would come after them.
+ */
+function isBlocking(commandVersion: number, stream: Stream, position: number): boolean {
+  return commandVersion >= SINCE.deliveringSnapshots && isBeforeSnapshot(stream, position);
 }
 
 /** Requeues the streams whose pause is over. */
@@ -420,6 +429,13 @@ export function applyGiveUp(
   if (open && place && isLater) open.place = place;
   const isSame = stream?.incarnation === incarnation && cursor?.position === from;
   if (cursorSet === undefined || !isSame || queue?.lost.delete(stream) !== true) {
+    return { ok: "done" };
+  }
+  const trouble = queue.troubles.get(stream);
+  if (trouble !== undefined && isBlocking(state.commandVersion, stream, from)) {
+    // A snapshot has replaced the event since it failed.
+    trouble.decision = "block";
+    requeue(state, cursorSet, queue, stream);
     return { ok: "done" };
   }
   const end = Math.min(Math.max(from, to), stream.tail);

@@ -11,7 +11,7 @@
  */
 
 import { earliestOf, type Stream } from "../stream.ts";
-import { type Cursor, CursorSet } from "./cursor_set.ts";
+import { type Cursor, CursorSet, isBeforeSnapshot } from "./cursor_set.ts";
 import type { CursorTable } from "./cursor_table.ts";
 import { Letters, type OpenLetter } from "./letters.ts";
 import { Queue, type Retry } from "./queue.ts";
@@ -22,6 +22,8 @@ import { Queue, type Retry } from "./queue.ts";
  */
 interface Work {
   readonly cursor: Cursor;
+  /** Whether the stream's snapshot was next. */
+  readonly needsSnapshot: boolean;
   readonly letters: readonly OpenLetter[];
   readonly retries: readonly Retry[];
 }
@@ -52,6 +54,7 @@ export class CursorSavepoint implements Disposable {
     if (cursor === undefined || known.has(cursorSet)) return;
     const work = {
       cursor: { ...cursor },
+      needsSnapshot: isBeforeSnapshot(stream, cursor.position),
       letters: Array.from(queue?.letters.of(stream) ?? [], (letter) => ({ ...letter })),
       retries: (queue?.retries.get(stream) ?? []).map((retry) => ({ ...retry, claimedBy: 0 })),
     };
@@ -109,7 +112,10 @@ function copyOf(original: CursorSet): CursorSet {
 function reopen({ cursors, queue }: CursorSet, stream: Stream, work: Work): void {
   const first = earliestOf(stream), now = cursors.get(stream);
   const reached = now?.position ?? stream.tail;
-  const position = Math.min(reached, Math.max(first, work.cursor.position));
+  const saved = work.cursor.position;
+  const position = work.needsSnapshot && isBeforeSnapshot(stream, saved)
+    ? saved
+    : Math.min(reached, Math.max(first, saved));
   cursors.set(stream, { ...work.cursor, position, claimedBy: now?.claimedBy ?? 0 });
   if (queue === undefined) return;
   if (position < reached) queue.troubles.delete(stream);
