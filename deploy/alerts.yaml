@@ -261,11 +261,13 @@ groups:
   - name: ursula-storage
     rules:
       - alert: UrsulaColdStoreFails
-        expr: increase(ursula_cold_upload_failures_total[10m]) > 0
+        expr: >-
+          max by (job) (ursula_health{code="cold_failing"}) > 0
+          or max by (job) (increase(ursula_cold_upload_failures_total[10m])) > 0
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} can't upload data to cold storage."
+          summary: Requests to cold storage keep failing. Run `ursulactl status`.
           runbook: docs/alerts.md#ursulacoldstorefails
       - alert: UrsulaColdReadsFail
         expr: rate(ursula_cold_read_failures_total[5m]) > 0

@@ -139,6 +139,10 @@ function coldProblemsOf(shards: readonly ShardFacts[]): Warning[] {
   const uploads = shards.find(({ coldTrouble }) => coldTrouble.uploads !== undefined);
   const reads = shards.find(({ coldTrouble }) => coldTrouble.reads !== undefined);
   const warnings: Warning[] = [];
+  const [outage] = shards.flatMap(({ coldTrouble }) => coldTrouble.outage ?? []);
+  if (outage !== undefined) {
+    warnings.push(["cold_failing", `its requests to cold storage keep failing: ${outage}`]);
+  }
   if (uploads !== undefined) {
     warnings.push(["cold_uploads", `can't upload to cold storage: ${uploads.coldTrouble.uploads}`]);
   }

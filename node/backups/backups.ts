@@ -9,7 +9,14 @@ import {
   isBackupId,
   type Operation,
 } from "../../protocol/mod.ts";
-import type { BackupRounds, GroupAccess, OpenShard, ShardSetup } from "../../shard/mod.ts";
+import {
+  type BackupRounds,
+  EarlyRetries,
+  type GroupAccess,
+  type OpenShard,
+  type ShardSetup,
+  type StoreOutage,
+} from "../../shard/mod.ts";
 import {
   BackupPruner,
   heldBackups,
@@ -65,6 +72,8 @@ export interface BackupsOptions extends BackupParts {
   readonly users: BackupUsers | undefined;
   /** Returns whether the store fails on this node, although it works on others. */
   readonly failsHere?: () => boolean;
+  /** Knows when the store is back after a failure. */
+  readonly outage?: StoreOutage | undefined;
 }
 
 /**
@@ -81,6 +90,7 @@ export class Backups {
   readonly #removed = new Set<string>();
   readonly #turns: VerificationTurns;
   readonly #task: BackgroundTask;
+  readonly #retries: Readonly<Record<"made" | "pruned", EarlyRetries>>;
   /** Whether this node leads group 0, and so makes the regular backups. */
   #leads = false;
   /** When the cluster's next backup is due. */
@@ -110,7 +120,8 @@ export class Backups {
 
   constructor(options: BackupsOptions) {
     this.#options = options;
-    const { clock, random, store, setup, users } = options;
+    const { clock, random, store, setup, users, outage } = options;
+    this.#retries = { made: new EarlyRetries(outage), pruned: new EarlyRetries(outage) };
     this.#operations = new Operations(clock, random);
     this.#turns = new VerificationTurns(random);
     this.#dueMs = clock.monotonicMs() + Math.min(FIRST_MS, setup.intervalMs);
@@ -256,11 +267,7 @@ export class Backups {
     // mark: an operator deletes a backup
     await store.delete(manifestKey(formation, id), signal);
     this.#removed.add(id);
-    // Remove unused files only after any backup in progress has ended, because that backup may
-    // reuse files of the deleted one.
-    void this.#serial.run(() => {
-      return this.#prune(this.#options.clock.wallMs() - SKEW_MS_MAX, signal);
-    });
+    void this.#pruneInTurn();
     return true;
   }
 
@@ -301,6 +308,10 @@ export class Backups {
     const { clock, local, setup: { intervalMs }, log } = this.#options;
     this.#leads = !("unavailable" in await local.ask(0, "time", {}));
     const nowMs = clock.monotonicMs();
+    const mayRetry = (work: "made" | "pruned") =>
+      this.#retries[work].take(this.#problems[work] !== undefined, nowMs);
+    if (mayRetry("made")) this.#tryMs = this.#readMs = nowMs;
+    if (mayRetry("pruned")) await this.#pruneInTurn();
     const isDue = () => this.#leads && nowMs >= Math.max(this.#dueMs, this.#tryMs);
     try {
       // After a failure, check whether an operator has made a backup through another node.
@@ -308,6 +319,7 @@ export class Backups {
       if (isDue() || nowMs >= this.#readMs || hasFailed) await this.#readLast();
       if (!isDue()) return;
       this.#tryMs = nowMs + intervalMs;
+      this.#retries.made.began(nowMs);
       if (await this.#isFirstUser()) await this.#make("automatic");
       this.#problems.made = undefined;
     } catch (reason) {
@@ -403,9 +415,16 @@ export class Backups {
     }
   }
 
+  /** Prunes after any backup in progress has ended, which may reuse files of a deleted one. */
+  #pruneInTurn(): Promise<void> {
+    const { clock } = this.#options;
+    return this.#serial.run(() => this.#prune(clock.wallMs() - SKEW_MS_MAX, this.#task.signal));
+  }
+
   /** Removes old backups. Never throws, because the next backup triggers another attempt. */
   async #prune(nowMs: number, signal: AbortSignal): Promise<void> {
-    const { store, setup: { formation } } = this.#options;
+    const { store, setup: { formation }, clock } = this.#options;
+    this.#retries.pruned.began(clock.monotonicMs());
     try {
       if (store !== undefined && !this.#hasEndMarks) await writeEndMarks(store, formation, signal);
       this.#hasEndMarks = true;
@@ -434,7 +453,7 @@ export function backupsOf(
 ): Backups | undefined {
   if (index !== 0 || setup === undefined) return undefined;
   const store = tier?.store.isShared === true ? tier.store : undefined;
-  const users = tier?.users;
+  const { users, outage } = tier ?? {};
   const failsHere = (): boolean => shard.fitness.has(FITNESS.coldStore);
-  return new Backups({ access, local, store, users, failsHere, setup, clock, random, log });
+  return new Backups({ access, local, store, users, failsHere, outage, setup, clock, random, log });
 }

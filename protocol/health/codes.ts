@@ -68,6 +68,10 @@ export const HEALTH_CODES = {
     severity: "page",
     meaning: "Requests have been failing with the same server error for 15 seconds or more.",
   },
+  cold_failing: {
+    severity: "ticket",
+    meaning: "Requests to cold storage have been failing for 30 seconds or more.",
+  },
   too_few_copies: {
     severity: "ticket",
     meaning:

@@ -42,7 +42,7 @@ import {
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
 import { fragility, shortage } from "./sizes.ts";
 import { memoryTroubleOf } from "./memory.ts";
-import { failingBackups, failingRequests } from "./outcomes.ts";
+import { failingBackups, failingRequests, failingStore, withStoreFailure } from "./outcomes.ts";
 import { disks, has, IF_REMOVED, inOrder, is, named, say, utc, writes } from "./words.ts";
 
 /** Features that can fail because of users' code while the cluster itself is healthy. */
@@ -118,14 +118,15 @@ export function healthOf(cluster: ClusterState): Health {
   const worse = gone !== undefined && stop?.code === "stalled" ? undefined : stop;
   const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? worse ??
     gone ?? weakened(cluster, groups) ??
-    lacksMemory(cluster, "memory_full") ??
+    lacksMemory(cluster, "memory_full") ?? failingStore(cluster.nodes) ??
     shortage(cluster, groups) ?? lacksMemory(cluster, "memory_short") ?? unused(cluster) ??
     failingBackups(cluster.nodes) ?? working(cluster, groups);
   const cause = lockedOut(cluster, groups, health) ?? withCauses(cluster, health);
   // Failing requests are reported first, unless the other problem is urgent (severity `page`). Then
   // they are likely to be its result.
   const first = cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
-  return withGoneDirectories(gone, withOtherImpairments(cluster.nodes, first));
+  const all = withOtherImpairments(cluster.nodes, withStoreFailure(cluster.nodes, first));
+  return withGoneDirectories(gone, all);
 }
 
 /** Reports running nodes that look down because their peers reject them, if there are any. */

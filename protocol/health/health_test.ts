@@ -473,6 +473,22 @@ Deno.test("healthOf() names an impaired node, and not those whose requests fail 
   );
 });
 
+Deno.test("healthOf() says that cold storage keeps failing, but not the error", () => {
+  const failing = { warnings: [{ code: "cold_failing", node_id: 2, message: "s3://secret" }] };
+  const state = changed(given(THREE), { 2: failing });
+  const { code, severity, nodes, sentence } = healthOf(state);
+  assert.deepEqual([code, severity, nodes], ["cold_failing", "ticket", [2]]);
+  assert.doesNotMatch(sentence, /secret|Also/);
+  const down = healthOf(
+    changed(given({ 1: "a", 2: "b" }, [{ voters: THREE, leader: 1 }]), { 2: failing }),
+  );
+  assert.equal(down.code, "node_down");
+  assert.match(down.sentence, / Also, cold storage keeps failing on node 2\.$/);
+  const alone = healthOf(changed(state, { 2: { impairments: ["cold_store"] } }));
+  assert.equal(alone.code, "node_impaired");
+  assert.doesNotMatch(alone.sentence, /Also/);
+});
+
 Deno.test("healthOf() doesn't let one node's impairment hide another's", () => {
   const hung = { impairments: ["slow_disk"], cores: [{ disk_slow: true }] } as const;
   const state = changed(given(THREE), { 1: { impairments: ["cold_store"] }, 2: hung });

@@ -1,11 +1,12 @@
 /**
- * Health by outcome: requests and backups that fail, whatever the cause.
+ * Health by outcome: requests, cold storage and backups that fail, whatever the cause.
  *
  * @module
  */
 
 import type { Health } from "../admin/schemas/monitoring.ts";
 import type { NodeState } from "./health.ts";
+import { impairedBy } from "./impairments.ts";
 import { named, say } from "./words.ts";
 
 /** How many seconds back a node's report of failed requests reaches. */
@@ -49,6 +50,32 @@ export function failingRequests(nodes: readonly NodeState[]): Health | undefined
   const advice = codes.flatMap((code) => FAULTS[code] ?? []).join(" ") || SEE_WARNINGS;
   const sentence = `Requests keep failing on ${named(ids)}, with ${codes.join(", ")}. ${advice}`;
   return say("requests_failing", sentence, ids);
+}
+
+/** Reports that requests to cold storage keep failing. Returns undefined if they don't. */
+export function failingStore(nodes: readonly NodeState[]): Health | undefined {
+  const ids = withFailingStore(nodes);
+  if (ids.length === 0) return undefined;
+  // The error names the store, and any token can read this sentence.
+  const sentence = `Cold storage keeps failing on ${named(ids)}. Writes continue until their ` +
+    `backlog is full, but backups and reads of older data may fail. ${SEE_WARNINGS}`;
+  return say("cold_failing", sentence, ids);
+}
+
+/** Adds failing cold storage to the summary of another problem, so that this can't hide it. */
+export function withStoreFailure(nodes: readonly NodeState[], health: Health): Health {
+  const impaired = impairedBy(nodes, "cold_store");
+  const ids = withFailingStore(nodes).filter((id) => !impaired.includes(id));
+  if (ids.length === 0 || health.code === "cold_failing") return health;
+  const sentence = `${health.sentence} Also, cold storage keeps failing on ${named(ids)}.`;
+  return { ...health, sentence };
+}
+
+function withFailingStore(nodes: readonly NodeState[]): number[] {
+  return nodes.filter(({ metrics }) =>
+    metrics?.warnings.some(({ code }) => code === "cold_failing")
+  )
+    .map(({ id }) => id);
 }
 
 /** Reports that the latest automatic backup has failed, or has found a listing incomplete. */

@@ -26,6 +26,8 @@ export interface ColdTrouble {
   readonly uploads: string | undefined;
   /** Why a read failed within the last minute. */
   readonly reads: string | undefined;
+  /** The latest error, if requests have kept failing for 30 seconds. */
+  readonly outage?: string;
   /** The errors of recent reads, each with its age in seconds. */
   readonly failedReads?: readonly (readonly [code: string, age: number])[];
   /** Why a background task, such as deleting objects, failed. Tasks are retried. */

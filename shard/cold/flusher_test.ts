@@ -137,15 +137,16 @@ Deno.test("an upload that fails is repeated under its key, with pauses, and told
   store.fail("put", "unavailable");
   await append(given, "s0", "a".repeat(12 * KIB));
   await clock.run(61_000);
-  const attempts = store.askedTo("put").length;
+  const uploads = () => store.askedTo("put").filter((key) => !key.includes("/probes/"));
+  const attempts = uploads().length;
   assert.ok(attempts >= 9 && attempts <= 12, `${attempts} attempts in a minute`);
-  assert.equal(new Set(store.askedTo("put")).size, 1);
+  assert.equal(new Set(uploads()).size, 1);
   assert.equal(given.counters.uploadFailures, attempts);
   await append(given, "s0", "b");
   store.recover();
   await clock.run(31_000);
   assert.deepEqual([group.state.hotBytes, given.counters.flushes], [1, 1]);
-  assert.equal(new Set(store.askedTo("put")).size, 1);
+  assert.equal(new Set(uploads()).size, 1);
   const [failed = "", works = "", ...more] = given.lines;
   assert.match(
     failed,

@@ -9,6 +9,7 @@ import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/m
 import { isIncomplete } from "../../storage/cold/mod.ts";
 import type { HotBytes } from "../load/hot_bytes.ts";
 import { TimeSlices } from "../time_slices.ts";
+import { EarlyRetries, type StoreOutage } from "./outage.ts";
 
 /** A background task. */
 export interface ColdJob {
@@ -33,22 +34,26 @@ export interface GroupJobOptions {
   /** Time from the start of a round to the start of the next one. */
   readonly everyMs: number;
   readonly groups: readonly Group[];
+  /** Undefined if there is no store. */
+  readonly tier?: { readonly outage: StoreOutage };
   readonly clock: Clock;
   readonly log: LogLine;
 }
 
 /**
  * Visits all groups regularly, one after the other. If rounds keep failing, only the first failure
- * is logged.
+ * is logged. A round that has failed in an outage is repeated when the store is back.
  */
 export abstract class GroupJob implements ColdJob {
   readonly #options: GroupJobOptions;
   /** Runs the rounds. `poll()` starts them, so the task has no timer. */
   readonly #task: BackgroundTask;
+  readonly #retries: EarlyRetries;
   #dueMs: number | undefined;
 
   constructor(options: GroupJobOptions) {
     this.#options = options;
+    this.#retries = new EarlyRetries(options.tier?.outage);
     this.#task = new BackgroundTask({
       step: (signal) => this.visitAll(signal),
       onError: logFailure(options.log, `${options.name} failed`),
@@ -66,7 +71,10 @@ export abstract class GroupJob implements ColdJob {
 
   poll(nowMs: number): void {
     this.#dueMs ??= nowMs + this.#options.firstMs;
-    if (nowMs < this.#dueMs || this.#task.isRunning) return;
+    if (this.#task.isRunning) return;
+    const isRetry = this.#retries.take(this.#task.failure !== undefined, nowMs);
+    if (nowMs < this.#dueMs && !isRetry) return;
+    this.#retries.began(nowMs);
     this.#dueMs = nowMs + this.#options.everyMs;
     this.#task.hurry();
   }

@@ -1,11 +1,12 @@
 import type { Clock } from "../../io/mod.ts";
+import type { ByteParts, ColdStore } from "../../storage/cold/mod.ts";
 import {
-  type ByteParts,
-  ColdError,
-  type ColdStore,
-  ColdStoreWrapper,
-  type ObjectStat,
-} from "../../storage/cold/mod.ts";
+  FAILED_MS,
+  isOfStore,
+  type Operation,
+  SMALL_BYTES,
+  WatchedStore,
+} from "./watched_store.ts";
 
 /**
  * A store is suspected of failing while a request to it has been pending for this long. It also
@@ -14,12 +15,8 @@ import {
 const SUSPECT_MS = 2_000;
 /** With this many requests in progress, a new one may wait for a connection. */
 const BUSY_REQUESTS = 32;
-/** Requests up to this size say nothing about throughput. */
-const SMALL_BYTES = 16 << 10;
-/** A larger request has stalled if it takes no part for this long, and no similar one succeeds. */
+/** A large request has stalled if it takes no part for this long, and no similar one succeeds. */
 const STALL_MS = 10_000;
-/** For how long a failed one counts. This outlasts the longest pause between two flush attempts. */
-const FAILED_MS = 45_000;
 /** Larger objects are uploaded in parts of this size. A store takes each when it has the last. */
 export const PART_BYTES: number = 8 << 20;
 
@@ -45,7 +42,7 @@ interface StoreRequest {
 }
 
 /** Notices when requests to a store fail or hang, so that health probes only have to run then. */
-export class MonitoredStore extends ColdStoreWrapper {
+export class MonitoredStore extends WatchedStore {
   readonly transfers: Readonly<Record<Direction, Transfers>> = {
     put: { pending: 0, movedBytes: 0 },
     get: { pending: 0, movedBytes: 0 },
@@ -93,55 +90,12 @@ export class MonitoredStore extends ColdStoreWrapper {
   override put(key: string, size: number, parts: ByteParts, signal?: AbortSignal): Promise<void> {
     const request = this.#request("put", size);
     const taken = this.isShared && size > SMALL_BYTES ? this.#watchParts(request, parts) : parts;
-    return this.#watch(request, super.put(key, size, taken, signal));
+    return this.#watch(request, this.inner.put(key, size, taken, signal));
   }
 
-  override get(
-    key: string,
-    start: number,
-    length: number,
-    signal?: AbortSignal,
-  ): Promise<Uint8Array> {
-    return this.#watch(this.#request("get", length), super.get(key, start, length, signal));
-  }
-
-  override stat(key: string, signal?: AbortSignal): Promise<ObjectStat | undefined> {
-    return this.#watch(this.#request("other", 0), super.stat(key, signal));
-  }
-
-  override delete(key: string, signal?: AbortSignal): Promise<void> {
-    return this.#watch(this.#request("other", 0), super.delete(key, signal));
-  }
-
-  override list(prefix: string, signal?: AbortSignal): AsyncIterable<string> {
-    return this.#watchEach(super.list(prefix, signal));
-  }
-
-  override listShallow(prefix: string, signal?: AbortSignal): AsyncIterable<string> | undefined {
-    const keys = super.listShallow(prefix, signal);
-    return keys && this.#watchEach(keys);
-  }
-
-  override listSizes(
-    prefix: string,
-    signal?: AbortSignal,
-  ): AsyncIterable<[string, number]> | undefined {
-    const sizes = super.listSizes(prefix, signal);
-    return sizes && this.#watchEach(sizes);
-  }
-
-  /** Only counts the waits for the store, and not the time that the caller takes between items. */
-  async *#watchEach<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
-    const iterator = items[Symbol.asyncIterator]();
-    try {
-      for (;;) {
-        const next = await this.#watch(this.#request("other", 0), iterator.next());
-        if (next.done) return;
-        yield next.value;
-      }
-    } finally {
-      await iterator.return?.();
-    }
+  protected override watch<T>(operation: Operation, bytes: number, result: Promise<T>): Promise<T> {
+    const method = operation === "get" ? operation : "other";
+    return this.#watch(this.#request(method, bytes), result);
   }
 
   /** Notes the progress of an upload that has several parts, or whose source is slow. */
@@ -185,11 +139,7 @@ export class MonitoredStore extends ColdStoreWrapper {
       }
       return value;
     } catch (reason) {
-      // Only count errors of the store as a whole. One missing or damaged object says nothing about
-      // the other objects.
-      const isOfStore = reason instanceof ColdError && reason.kind !== "not_found" &&
-        reason.kind !== "corrupt";
-      if (isOfStore) this.#failedMs = request.failedMs = this.#clock.monotonicMs();
+      if (isOfStore(reason)) this.#failedMs = request.failedMs = this.#clock.monotonicMs();
       else this.#unproven.delete(request);
       throw reason;
     } finally {

@@ -61,7 +61,7 @@ Deno.test("a full store leaves bytes in memory, and says so once", async () => {
   assert.match(lines[0] ?? "", /^cold store given: .*; trying again, the data stays in memory$/);
   store.recover();
   await clock.run(31_000);
-  assert.deepEqual([pinnedOf(given), store.done.length], [[], 3]);
+  assert.deepEqual([pinnedOf(given), await store.numbers()], [[], [1, 2, 3]]);
   assert.deepEqual(lines.slice(1), ["cold store given: works again"]);
   await clock.until(given.open.stop());
 });

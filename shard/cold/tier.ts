@@ -21,7 +21,9 @@ import type { Repair } from "./object_bytes.ts";
 import type { ObjectNumbers } from "./object_numbers.ts";
 import { ObjectSizes } from "./object_sizes.ts";
 import { GuardedStore, OtherUsers } from "./other_users.ts";
+import { StoreOutage } from "./outage.ts";
 import { StoredObjects, TrackedStore } from "./own_store.ts";
+import { isOfStore } from "./watched_store.ts";
 
 /** The cold tier of a shard: its store, and the one reader with its cache. */
 export class ColdTier {
@@ -29,7 +31,9 @@ export class ColdTier {
   readonly store: ColdStore;
   /** Monitors all requests made through `store` for failures and hangs. */
   readonly monitored: MonitoredStore;
-  /** The store as health probes use it, without the tracking of requests and objects. */
+  /** Learns of all requests of the shard, including probes and those of `users`. */
+  readonly outage: StoreOutage;
+  /** The store as health probes use it, without `monitored` and the tracking of objects. */
   readonly probed: ColdStore;
   readonly reader: ColdReader;
   /** How much room the objects take in the store. */
@@ -60,12 +64,13 @@ export class ColdTier {
     this.random = random;
     this.memoryBytes = store instanceof MemoryColdStore ? () => store.bytes : () => 0;
     this.stored = store.isShared ? undefined : new StoredObjects(setup.formation);
+    const outage = this.outage = new StoreOutage(store.name, clock);
     this.users = store.isShared && setup.presence !== undefined
-      ? new OtherUsers(store, setup.formation, setup.presence, clock)
+      ? new OtherUsers(outage.watching(store), setup.formation, setup.presence, clock)
       : undefined;
-    this.probed = this.users === undefined ? store : new GuardedStore(store, this.users);
+    this.probed = outage.watching(this.users ? new GuardedStore(store, this.users) : store);
     const guarded = this.users && new GuardedStore(new RecoveredStore(store), this.users);
-    const monitored = this.monitored = new MonitoredStore(guarded ?? store, clock);
+    const monitored = this.monitored = new MonitoredStore(outage.watching(guarded ?? store), clock);
     this.held = store.isShared ? undefined : new HeldStore(monitored);
     this.store = this.stored !== undefined
       ? new TrackedStore(this.held ?? monitored, this.stored)
@@ -134,6 +139,7 @@ export class StoreHealth {
   private readonly counters: ColdCounters;
   private readonly log: LogLine;
   #failure: string | undefined;
+  #isOfStore = false;
 
   constructor(store: string, counters: ColdCounters, log: LogLine) {
     this.store = store;
@@ -149,11 +155,17 @@ export class StoreHealth {
   /** Records a failed upload that will be retried. */
   failed(reason: unknown): void {
     this.counters.uploadFailures++;
+    this.#isOfStore = isOfStore(reason);
     const isFirst = this.#failure === undefined;
     const text = this.#failure = reason instanceof ColdError
       ? reason.message
       : `${this.store}: ${messageOf(reason)}`;
     if (isFirst) this.log(`cold store ${text}; trying again, the data stays in memory`, "warn");
+  }
+
+  /** Records that the store takes uploads. The one that has failed may never be repeated. */
+  storeWorks(): void {
+    if (this.#isOfStore) this.succeeded();
   }
 
   /** Records a successful upload. */

@@ -105,7 +105,12 @@ export function objectNameOf(key: string): ColdObjectName | undefined {
   }
 }
 
+/** Prefix of the objects with which nodes test their store. */
+export function probePrefix(formation: string): string {
+  return `${formationPrefix(formation)}probes/`;
+}
+
 /** Key of the object with which a node tests its store. */
 export function probeKey(formation: string, nodeId: number, suffix: "" | "-large" = ""): string {
-  return `${formationPrefix(formation)}probes/${nodeId}${suffix}.bin`;
+  return `${probePrefix(formation)}${nodeId}${suffix}.bin`;
 }

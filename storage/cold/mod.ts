@@ -45,6 +45,7 @@ export {
   objectKey,
   objectNameOf,
   probeKey,
+  probePrefix,
 } from "./keys.ts";
 export { type ColdObject, decodeHeader, HEADER_BYTES, ObjectLayout, plainBytes } from "./layout.ts";
 export {

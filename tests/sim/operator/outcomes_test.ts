@@ -22,7 +22,7 @@ for (const [kind, path] of Object.entries(READS)) {
       const bucket = site.buckets.at("s3://first");
       bucket.faults.isDown = true;
       await site.pause(70_000);
-      assert.equal((await operator.status())?.code, "backups_failing");
+      assert.equal((await operator.status())?.code, "cold_failing");
       for (const endMs = site.nowMs + 45_000; site.nowMs < endMs; await site.pause(1_000)) {
         const text = await fetch(url + path).then((one) => one.text()).catch(() => "cut off");
         assert.match(text, kind === "bootstrap" ? /cut off/ : /cold_unavailable/);
