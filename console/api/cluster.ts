@@ -8,7 +8,7 @@ import * as paths from "../../client/encoding/path.ts";
 import { ignoreErrors } from "../../client/errors.ts";
 import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin/api.ts";
 import { mergeBusy } from "../../protocol/admin/busy.ts";
-import type { BackupList } from "../../protocol/admin/schemas/backups.ts";
+import type { BackupList, Operation } from "../../protocol/admin/schemas/backups.ts";
 import type {
   BusyStreamList,
   NodeSample,
@@ -47,7 +47,8 @@ export interface NodeReport extends NodeMetrics {
   readonly backups: {
     readonly failing: boolean;
     readonly interval_ms: number;
-    readonly last_ms: number | null;
+    readonly due_ms: number | null;
+    readonly problem: string | null;
   } | null;
 }
 
@@ -182,9 +183,27 @@ export async function retryEvents(bucket: string | null, id: string): Promise<nu
   return events;
 }
 
+/** Ends a request before the console would take its silence for that of the server. */
+const LIST_MS_MAX = 30_000;
+
 /** Returns all backups. */
-export function readBackups(signal: AbortSignal): Promise<BackupList> {
-  return sendForJson<BackupList>(ADMIN_PATHS.backups, { signal });
+export async function readBackups(signal: AbortSignal): Promise<BackupList> {
+  const late = AbortSignal.timeout(LIST_MS_MAX);
+  try {
+    return await sendForJson(ADMIN_PATHS.backups, { signal: AbortSignal.any([signal, late]) });
+  } catch (reason) {
+    throw late.aborted ? new Error("cold storage doesn't list the backups in time") : reason;
+  }
+}
+
+/** Starts a backup, which goes on after the response. */
+export function beginBackup(): Promise<Operation> {
+  return sendForJson<Operation>(ADMIN_PATHS.backups, { method: "POST" });
+}
+
+/** Returns the progress or the result of a backup. */
+export function readOperation(id: string, signal: AbortSignal): Promise<Operation> {
+  return sendForJson<Operation>(ADMIN_PATHS.operation(id), { signal });
 }
 
 /** A stream of a subscription. */

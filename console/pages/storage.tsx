@@ -2,16 +2,19 @@ import { useState } from "preact/hooks";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import type { BackupList, BackupSummary } from "../../protocol/admin/schemas/backups.ts";
 import { formatSize } from "../../protocol/values.ts";
-import { type ClusterNode, order, readBackups, readNodes } from "../api/cluster.ts";
+import { beginBackup, type ClusterNode, readBackups, readNodes } from "../api/cluster.ts";
 import { formatAgo, formatCount, formatTime } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Outdated, Placeholder } from "../ui/problem.tsx";
+import { NextBackup, started, StartedBackup } from "./backup_status.tsx";
 
 const NODES_MS = 5000;
 const BACKUPS_MS = 10_000;
+/** The warnings that say that cold storage fails now. */
+const FAILING = new Set(["cold_failing", "cold_uploads", "cold_reads", "cold_work"]);
 
 /** Disks, cold storage and backups. */
 export function StoragePage() {
@@ -35,12 +38,17 @@ export function StoragePage() {
           </>
         )}
         <h2>Backups</h2>
-        {backups.value === undefined
-          ? <Placeholder error={backups.error} isLoading />
-          : <BackupsTable list={backups.value} isAutomatic={isAutomatic} />}
+        {nodes !== undefined && isAutomatic ? <NextBackup nodes={nodes} /> : null}
+        <StartedBackup onDone={backups.reload} />
+        {backups.value === undefined ? <Placeholder error={backups.error} isLoading /> : (
+          <>
+            <Outdated error={backups.error} />
+            <BackupsTable list={backups.value} isAutomatic={isAutomatic} />
+          </>
+        )}
       </div>
       <Command path={ADMIN_PATHS.backups} />
-      {isAsking ? <BackUpDialog onDone={backups.reload} onClose={() => setAsking(false)} /> : null}
+      {isAsking ? <BackUpDialog onClose={() => setAsking(false)} /> : null}
     </section>
   );
 }
@@ -63,9 +71,10 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
         </thead>
         <tbody>
           {nodes.map(({ id, report }) => {
-            const { bounds, journal, cold } = report ?? {};
+            const { bounds, journal, cold, warnings = [] } = report ?? {};
             const free = bounds?.["disk_free_bytes"]?.now;
             const failures = (cold?.upload_failures ?? 0) + (cold?.read_failures ?? 0);
+            const isFailing = warnings.some(({ code }) => FAILING.has(code));
             return (
               <tr key={id}>
                 <th scope="row">{id}</th>
@@ -76,7 +85,9 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
                 </td>
                 <td>{cold ? formatSize(cold.stored_bytes) : "–"}</td>
                 <td>{cold ? formatSize(cold.backlog_bytes) : "–"}</td>
-                <td class={failures > 0 ? "problem" : ""}>{cold ? formatCount(failures) : "–"}</td>
+                <td class={failures > 0 && isFailing ? "problem" : ""}>
+                  {cold ? formatCount(failures) : "–"}
+                </td>
               </tr>
             );
           })}
@@ -130,14 +141,13 @@ function BackupRow({ backup: { at, streams, bytes, kept } }: { backup: BackupSum
   );
 }
 
-function BackUpDialog({ onDone, onClose }: { onDone: () => void; onClose: () => void }) {
+function BackUpDialog({ onClose }: { onClose: () => void }) {
   const run = async () => {
-    await order("POST", ADMIN_PATHS.backups);
-    onDone();
+    started.value = await beginBackup();
   };
   return (
     <Dialog title="Back up now?" action="Start backup" onAction={run} onClose={onClose}>
-      <p>It stays until you delete it. It appears in the list once it is complete.</p>
+      <p>It stays until you delete it. This page shows its progress and its result.</p>
       <Command isWhole method="POST" path={ADMIN_PATHS.backups} />
     </Dialog>
   );

@@ -18,8 +18,16 @@ const ENV = {
   GARAGE_SECRET_KEY: "02".repeat(32),
 };
 
+/** A Garage that can have an outage. Each method returns the function that ends it. */
+export interface Garage extends S3Server {
+  /** Kills the process, and keeps its data. */
+  crash(): Promise<() => Promise<void>>;
+  /** Suspends the process, so that it accepts connections but doesn't respond. */
+  freeze(): () => void;
+}
+
 /** Starts the program `garage` with an empty bucket. Its data is deleted after a stop. */
-export async function startGarage(): Promise<S3Server> {
+export async function startGarage(): Promise<Garage> {
   const folder = await Deno.makeTempDir({ prefix: "ursula-garage-" });
   // Garage doesn't report which port it got for port 0.
   const [s3, rpc, admin] = freePorts(3).map((port) => `127.0.0.1:${port}`);
@@ -31,14 +39,23 @@ export async function startGarage(): Promise<S3Server> {
   await Deno.writeTextFile(`${folder}/garage.toml`, settings);
   const env = { ...ENV, GARAGE_ADMIN_URL: `http://${admin}`, RUST_LOG: "error" };
   const args = ["-c", `${folder}/garage.toml`, "server"];
-  const garage = new Deno.Command("garage", { args, env, stdin: "null" }).spawn();
+  const command = new Deno.Command("garage", { args, env, stdin: "null" });
+  let garage: Deno.ChildProcess | undefined;
+  const run = async (): Promise<void> => {
+    garage = command.spawn();
+    await eventually(() => responds(`http://${admin}/health`), "Garage responds");
+  };
+  const kill = async (): Promise<void> => {
+    garage?.kill("SIGKILL");
+    await garage?.status;
+    garage = undefined;
+  };
   const stop = async (): Promise<void> => {
-    garage.kill("SIGKILL");
-    await garage.status;
+    await kill();
     await Deno.remove(folder, { recursive: true });
   };
   try {
-    await eventually(() => responds(`http://${admin}/health`), "Garage responds");
+    await run();
     // Compose runs the setup at each start.
     for (let runs = 0; runs < 2; runs++) await setUp(env);
   } catch (reason) {
@@ -46,7 +63,17 @@ export async function startGarage(): Promise<S3Server> {
     throw reason;
   }
   const keys = { accessKeyId: ENV.GARAGE_KEY_ID, secretAccessKey: ENV.GARAGE_SECRET_KEY };
-  return { endpoint: `http://${s3}`, bucket: "ursula", ...keys, stop };
+  return {
+    endpoint: `http://${s3}`,
+    bucket: "ursula",
+    ...keys,
+    stop,
+    crash: () => kill().then(() => run),
+    freeze() {
+      garage?.kill("SIGSTOP");
+      return () => garage?.kill("SIGCONT");
+    },
+  };
 }
 
 async function responds(url: string): Promise<boolean> {
