@@ -47,6 +47,14 @@ class Service:
         output = None if self.command.get("writes") else self.command.get("output")
         return {"output": output, "concurrency": self.command.get("concurrency", 1)}
 
+    @property
+    def consume_options(self) -> Any:
+        takes_snapshots = self.command.get("takesSnapshots")
+        return {**self.options, "on_snapshot": callback(self.load) if takes_snapshots else None}
+
+    async def load(self, state: object, _stream: str) -> None:
+        await self._post("snapshot", state, 1)
+
     async def send(self, event: AsyncEvent[Any]) -> object:
         await self._post(event.id, event.message, event.attempt)
         if self.command.get("returnsNaN"):
@@ -96,7 +104,7 @@ async def run_webhook(client: AsyncUrsula, command: dict[str, Any]) -> object:
             )
         )
     else:
-        await done(wake.consume(callback(service.send), **service.options))
+        await done(wake.consume(callback(service.send), **service.consume_options))
     return wake.subscription
 
 
@@ -141,7 +149,8 @@ async def run_on_subscription(
             await done(subscription.work(handler, batch_size=size, stop=stop, **service.options))
         case "consume":
             service = Service(command)
-            await done(subscription.consume(callback(service.send), stop=stop, **service.options))
+            options = service.consume_options
+            await done(subscription.consume(callback(service.send), stop=stop, **options))
         case unknown:
             raise NotImplementedError(unknown)
     return None

@@ -91,6 +91,8 @@ export interface HandlerSettings {
   /** Uses `work()`, or `process()` of a webhook, instead of `consume()`. */
   readonly batches?: boolean;
   readonly batchSize?: number;
+  /** `consume()` posts the state of a snapshot like a message, with the id `snapshot`. */
+  readonly takesSnapshots?: boolean;
   /** The handler gets messages as strings with their exact JSON. */
   readonly jsonText?: boolean;
   readonly concurrency?: number;

@@ -42,6 +42,11 @@ export async function runJobCommand(
       json: jsonText ? "text" as const : undefined,
     }
   );
+  const consumeOptionsOf = (settings: HandlerSettings) => {
+    const onSnapshot = (message: unknown) =>
+      send(settings.service, { id: "snapshot", message, attempt: 1, signal });
+    return { ...optionsOf(settings), ...settings.takesSnapshots && { onSnapshot } };
+  };
   if (command.op === "webhook") {
     const { body, signature, service, batches } = command;
     const headers = { "webhook-signature": signature };
@@ -49,7 +54,7 @@ export async function runJobCommand(
     const wake = await client.webhook(request, { subscription: command.only as string });
     await (batches
       ? wake.process((events) => sendAll(command, events), optionsOf(command))
-      : wake.consume((event) => handle(command, event), optionsOf(command)));
+      : wake.consume((event) => handle(command, event), consumeOptionsOf(command)));
     return wake.subscription;
   }
   const subscription = client.subscription(command.subscription);
@@ -83,7 +88,7 @@ export async function runJobCommand(
     case "consume":
       return command.batches
         ? subscription.work((events) => sendAll(command, events), optionsOf(command))
-        : subscription.consume((event) => handle(command, event), optionsOf(command));
+        : subscription.consume((event) => handle(command, event), consumeOptionsOf(command));
   }
 }
 

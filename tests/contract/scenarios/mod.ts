@@ -27,6 +27,7 @@ import { OUTAGES } from "./outages.ts";
 import { OUTPUTS } from "./outputs.ts";
 import { READS } from "./reads.ts";
 import { RECREATED } from "./recreated.ts";
+import { REPLAYS } from "./replays.ts";
 import { SIDE_EFFECTS } from "./side_effects.ts";
 import { SNAPSHOTS } from "./snapshots.ts";
 import { SUSPECT_TURNS } from "./suspects.ts";
@@ -50,6 +51,7 @@ const GROUPS = {
   "multi-writes": MULTI_WRITES,
   writes: WRITES,
   "dead letters": DEAD_LETTERS,
+  replays: REPLAYS,
   lineage: LINEAGE,
   gaps: GAPS,
   snapshots: SNAPSHOTS,
