@@ -22,6 +22,7 @@ import { orders } from "./orders.ts";
 import { bucketPolicy } from "./policy.ts";
 import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
+import { replays } from "./replays.ts";
 import { snapshots } from "./snapshots.ts";
 import { decidingWorkers, loneWorkers, parallelWorkers, webhooks } from "./subscriptions.ts";
 import { authFileFor } from "./tokens.ts";
@@ -42,6 +43,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   lone_workers: row(loneWorkers),
   parallel_workers: row(parallelWorkers),
   deciding_workers: row(decidingWorkers),
+  replays: row(replays),
   cancelled_jobs: row(cancelledJobs),
   orders: row(orders),
   leases: row(leases),

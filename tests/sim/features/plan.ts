@@ -20,6 +20,7 @@ export const FOCUSED = {
   folds: ["failing_folds", "trim", "snapshots", "replace"],
   snapshots: ["snapshots", "deciding_workers", "lone_workers", "forks"],
   checkpoints: ["checkpoints", "snapshots", "forks", "replace", "lone_workers"],
+  replays: ["replays", "snapshots", "forks"],
   audiences: ["audience", "tokens"],
 } as const;
 
