@@ -77,3 +77,6 @@ for await (const text of reader) {
 console.log(other.getText("title").toString());`;
   return check(codeWith("LoroDoc") + again, "Agenda\nAgenda\nAgenda of Monday");
 });
+
+Deno.test("the guide's projection begins with an account's snapshot", () =>
+  check(codeWith("projection").replace("saveCheckpoint", "publishSnapshot"), "9 9"));
