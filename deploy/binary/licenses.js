@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { readJson, ROOT } from "../npm/convert.js";
 
 /** Already bundled into the console's page, and only installed for their licenses. */
-const CONSOLE = ["preact", "uplot"];
+const CONSOLE = ["anser", "preact", "uplot"];
 
 /**
  * Returns the licenses of Ursula, of its packages and of Node.

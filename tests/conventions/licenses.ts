@@ -4,6 +4,7 @@
  * @module
  */
 
+import anser from "anser/package.json" with { type: "json" };
 import preact from "preact/package.json" with { type: "json" };
 import uplot from "uplot/package.json" with { type: "json" };
 import lock from "../../package-lock.json" with { type: "json" };
@@ -24,7 +25,7 @@ export function dependencies(): Dependency[] {
     const { version, license } = locked;
     return { name: path.replace(/^.*node_modules\//, ""), version, license };
   });
-  const ofConsole = [preact, uplot].map(({ name, version, license }) => ({
+  const ofConsole = [anser, preact, uplot].map(({ name, version, license }) => ({
     name,
     version,
     license,
