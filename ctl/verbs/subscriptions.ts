@@ -193,7 +193,7 @@ function cellsOf(subscription: SubscriptionStatus): string[] {
     type,
     state,
     `${streams_pending}`,
-    messages_waiting === undefined ? "-" : `${messages_waiting + messages_running}`,
+    messages_waiting === undefined ? "-" : estimate(messages_waiting + messages_running),
     streams_pending === 0 ? "-" : duration(oldest_event_ms),
     concurrency === undefined ? holder ?? "-" : `${workers} of ${concurrency}`,
     next_attempt_at === null ? "-" : withoutMs(next_attempt_at),
@@ -201,10 +201,15 @@ function cellsOf(subscription: SubscriptionStatus): string[] {
   ];
 }
 
+/** The server estimates how many messages cold storage has, but knows whether there are any. */
+function estimate(count: number): string {
+  return count === 0 ? "0" : `~${count}`;
+}
+
 function lossOf({ messages_lost, last_lost_at, last_lost_stream }: SubscriptionStatus): string[] {
   if (!messages_lost || !last_lost_at) return [];
   const last = `last in ${last_lost_stream} at ${withoutMs(last_lost_at)}`;
-  return [`${plural(messages_lost, "event")} lost (${last})`];
+  return [`~${plural(messages_lost, "event")} lost (${last})`];
 }
 
 function withoutMs(date: string): string {

@@ -61,7 +61,7 @@ Deno.test("subscriptions lists all subscriptions, without control characters of 
   );
   assert.match(
     second ?? "",
-    /^b +demo +webhook +paused +2 +7 .* cannot connect \(since 2026-.*:00Z\), 60 events dead-lettered$/,
+    /^b +demo +webhook +paused +2 +~7 .* cannot connect \(since 2026-.*:00Z\), 60 events dead-lettered$/,
   );
   const { subscriptions } = JSON.parse((await run(planes, "subscriptions", "--json")).stdout);
   assert.deepEqual(subscriptions[0], FAILING);

@@ -26,7 +26,9 @@ const PAGE = {
 export const EVENT_ID = text("The id of the event.");
 /** The fields for a subscription's lost messages, shared with webhooks and the admin API. */
 export const LOST = {
-  messages_lost: optional(integer("Messages that retention or expiry has deleted unprocessed.")),
+  messages_lost: optional(
+    integer("About how many messages retention or expiry has deleted unprocessed."),
+  ),
   last_lost_at: optional(nullable(time("When the last one was lost."))),
   last_lost_stream: optional(nullable(text("The path of its stream."))),
 };
@@ -99,8 +101,10 @@ export const SUBSCRIPTION_STATUS = named(
       "`paused` means that its webhooks wait until an operator resumes them.",
     ),
     streams_pending: integer("Streams with new events."),
-    messages_waiting: optional(integer("The backlog: messages that no worker has started.")),
-    messages_running: optional(integer("Messages that workers have now.")),
+    messages_waiting: optional(
+      integer("The estimated backlog: messages that no worker has started."),
+    ),
+    messages_running: optional(integer("Messages that workers have now, also estimated.")),
     oldest_event_ms: number("Consumer lag: how long the oldest event has been waiting."),
     holder: nullable(text("The worker that has the lease.")),
     lease_until: nullable(time("When the lease ends, unless the worker extends it.")),
