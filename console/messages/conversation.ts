@@ -6,7 +6,6 @@
  */
 
 import { unescapeJson } from "../text/json.ts";
-import { sliceText } from "../text/visible.ts";
 import type { Message } from "./message.ts";
 
 /** What somebody has said in one go. */
@@ -16,8 +15,18 @@ export interface Turn {
   /** Undefined if the messages don't say. */
   readonly speaker: string | undefined;
   text: string;
-  /** `pieces`: joined from several messages. `other`: no text, but JSON. */
-  readonly kind: "whole" | "pieces" | "other";
+  /**
+   * `pieces` and `reasoning`: joined from several messages. `output`: all text of a stream that has
+   * no structure. `other`: what isn't part of the conversation, such as JSON without a text.
+   */
+  readonly kind: "whole" | "pieces" | "reasoning" | "output" | "other";
+}
+
+/** A JSON value, or a line between server-sent events that has none. */
+interface Entry {
+  readonly offset: number;
+  readonly value?: unknown;
+  readonly line?: string;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -28,50 +37,79 @@ const TEXTS = ["content", "text", "parts", "message", "body"];
 const STRUCTURE =
   /^(start|finish|(text|reasoning|tool-input)-(start|end)|tool-input-delta|(start|finish)-step|ping|message_(start|delta|stop)|content_block_|response\.|(TEXT_MESSAGE|RUN|STEP)_|done$|end$)/;
 const END = /^(finish|message_stop|response\.completed|TEXT_MESSAGE_END|done|end)$/;
-const OTHER_LENGTH_MAX = 300;
+const FAILURE = /error|failed/i;
+/** Lines of server-sent events that only frame their data. */
+const FRAMING = /^(:?|(event|id|retry): ?\S*|data: ?\[DONE\])$/;
 
 /** Joins messages into turns. Texts are joined as they are, unless they are server-sent events. */
 export function turnsOf(messages: readonly Message[], isJson: boolean): Turn[] {
+  const decoder = new TextDecoder();
+  if (isJson) {
+    return join(
+      messages.map(({ offset, bytes }) => ({ offset, value: parsed(decoder.decode(bytes)) })),
+    );
+  }
+  // Characters and events can be divided among messages.
+  const text = messages.map(({ bytes }) => decoder.decode(bytes, { stream: true })).join("");
+  const offset = messages[0]?.offset ?? 0;
+  const events = eventsOf(text, offset);
+  if (events !== undefined) return join(events);
+  return text === "" ? [] : [{ offset, speaker: undefined, text, kind: "output" }];
+}
+
+function join(entries: readonly Entry[]): Turn[] {
   const turns: Turn[] = [];
   let running: Turn | undefined;
-  for (const { offset, value } of isJson ? jsonOf(messages) : eventsOf(messages)) {
+  for (const { offset, value, line } of entries) {
+    if (line !== undefined) {
+      turns.push({ offset, speaker: undefined, text: line, kind: "other" });
+      continue;
+    }
     const fields: Fields = Object(value);
-    const piece = pieceOf(value);
-    if (piece !== undefined) {
-      if (running === undefined) {
-        turns.push(running = { offset, speaker: speakerOf(fields), text: "", kind: "pieces" });
+    const thought = thoughtOf(fields);
+    const piece = thought ?? pieceOf(value);
+    const answer = running?.text ?? "";
+    if (piece) {
+      const kind = thought === undefined ? "pieces" : "reasoning";
+      if (running?.kind !== kind) {
+        turns.push(running = { offset, speaker: speakerOf(fields), text: "", kind });
       }
       running.text += piece;
     }
     const type = typeof fields.type === "string" ? fields.type : "";
-    if (END.test(type) || firstChoice(fields).finish_reason) running = undefined;
-    if (piece !== undefined || STRUCTURE.test(type) || Array.isArray(fields.choices)) continue;
+    const choice = firstChoice(fields);
+    if (END.test(type) || choice.finish_reason) running = undefined;
+    if (piece !== undefined) continue;
     // Rows of the state protocol have the message as their value.
-    const said: Fields = "key" in fields && "value" in fields ? Object(fields.value) : fields;
+    const isRow = "key" in fields && "value" in fields;
+    const said: Fields = Object(isRow ? fields.value : choice.message ?? fields);
     const text = TEXTS.map((name) => textOf(said[name])).find((text) => text !== "");
+    const isStructure = STRUCTURE.test(type) || Array.isArray(fields.choices);
+    // The end of an answer can repeat its text.
+    if (isStructure && !FAILURE.test(type) && !fields.error && answer.endsWith(text ?? "")) {
+      continue;
+    }
     running = undefined;
     turns.push(
       text === undefined
-        ? { offset, speaker: undefined, text: shortJson(value), kind: "other" }
+        ? { offset, speaker: undefined, text: unescapeJson(JSON.stringify(value)), kind: "other" }
         : { offset, speaker: speakerOf(said), text, kind: "whole" },
     );
   }
-  return turns.filter(({ text }) => text !== "");
+  return turns;
 }
 
-function* jsonOf(messages: readonly Message[]): Generator<{ offset: number; value: unknown }> {
-  const decoder = new TextDecoder();
-  for (const { offset, bytes } of messages) yield { offset, value: parsed(decoder.decode(bytes)) };
-}
-
-/** Characters and events can be divided among messages. */
-function* eventsOf(messages: readonly Message[]): Generator<{ offset: number; value: unknown }> {
-  const decoder = new TextDecoder();
-  const text = messages.map(({ bytes }) => decoder.decode(bytes, { stream: true })).join("");
-  const offset = messages[0]?.offset ?? 0;
-  const events = [...text.matchAll(/^data: ?(\{.*\})\r?$/gm)];
-  if (events.length === 0) yield { offset, value: text };
-  for (const [, data = ""] of events) yield { offset, value: parsed(data) };
+/** Returns undefined unless the whole text is server-sent events. A log can have similar lines. */
+function eventsOf(text: string, offset: number): Entry[] | undefined {
+  if (!/^data: ?\{.*\}\r?\n\r?\n/m.test(text)) return undefined;
+  const lines = text.split(/\r?\n/);
+  // The loaded messages can begin and end within a line.
+  const whole = lines.slice(offset > 0 ? 1 : 0, -1);
+  if (!whole.every((line) => /^($|(data|event|id|retry)?:)/.test(line))) return undefined;
+  return lines.filter((line) => !FRAMING.test(line)).map((line) => {
+    const value = line.startsWith("data:") ? parsed(line.slice("data:".length)) : undefined;
+    return typeof value === "object" ? { offset, value } : { offset, line };
+  });
 }
 
 function parsed(text: string): unknown {
@@ -99,6 +137,15 @@ function pieceOf(value: unknown): string | undefined {
   ].find((piece) => typeof piece === "string");
 }
 
+/** The text of a piece of a model's reasoning; undefined for other messages. */
+function thoughtOf(fields: Fields): string | undefined {
+  const delta = firstChoice(fields).delta ?? fields.delta;
+  const { thinking, reasoning, reasoning_content }: Fields = Object(delta);
+  const isReasoning = /reasoning/i.test(String(fields.type));
+  return [thinking, reasoning, reasoning_content, isReasoning ? delta : undefined]
+    .find((piece): piece is string => typeof piece === "string" && piece !== "");
+}
+
 function firstChoice({ choices }: Fields): Fields {
   return Object(Array.isArray(choices) ? choices[0] : undefined);
 }
@@ -117,9 +164,4 @@ function textOf(content: unknown): string {
     if (typeof part === "string" || typeof text === "string") return text ?? part;
     return typeof type === "string" && !type.startsWith("step-") ? `[${type}]` : "";
   }).filter((text) => text !== "").join("\n");
-}
-
-function shortJson(value: unknown): string {
-  const text = unescapeJson(JSON.stringify(value));
-  return text.length > OTHER_LENGTH_MAX ? `${sliceText(text, 0, OTHER_LENGTH_MAX)}…` : text;
 }

@@ -54,3 +54,55 @@ Deno.test("characters and events can be divided among the messages of a text", (
     assert.deepEqual(turnsOf(messages, false).map(({ text }) => text), ["Grüße"]);
   }
 });
+
+function readText(text: string, offset = 0): string[] {
+  return turnsOf([{ offset, bytes: encoder.encode(text) }], false).map(({ text }) => text);
+}
+
+Deno.test("a log stays whole if some of its lines look like events", () => {
+  for (
+    const log of [
+      'start\ndata: {"a":1}\n\n',
+      'data: {"message":"a","code":7}\n\nid: 7\nfailed\n',
+      'data: {"message":"a","code":7}\n',
+    ]
+  ) assert.deepEqual(readText(log), [log]);
+});
+
+Deno.test("lines between events are shown, and don't divide an answer", () => {
+  const events =
+    'event: a\ndata: {"delta":"Hel"}\n\n: slow\ndata: oops\n\ndata: {"delta":"lo"}\n\n';
+  assert.deepEqual(readText(`cut"}\n\n${events}Error: lost`, 5), [
+    'cut"}',
+    "Hello",
+    ": slow",
+    "data: oops",
+    "Error: lost",
+  ]);
+});
+
+Deno.test("errors, reasoning and the texts of structuring messages are shown once", () => {
+  const long = { line: "a".repeat(1000) };
+  assert.deepEqual(
+    read(
+      { type: "start", message: "Building" },
+      { type: "content_block_delta", delta: { thinking: "Hm" } },
+      { choices: [{ delta: { content: "", reasoning_content: "m" } }] },
+      { type: "response.output_text.delta", delta: "Hi" },
+      { type: "response.output_text.done", text: "Hi" },
+      { choices: [{ message: { role: "assistant", content: "Whole" }, finish_reason: "stop" }] },
+      { type: "RUN_ERROR", message: "No credit" },
+      { type: "response.failed" },
+      long,
+    ),
+    [
+      ": Building",
+      ": Hmm",
+      ": Hi",
+      "assistant: Whole",
+      ": No credit",
+      ': {"type":"response.failed"}',
+      `: ${JSON.stringify(long)}`,
+    ],
+  );
+});

@@ -1,8 +1,9 @@
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { turnsOf } from "../messages/conversation.ts";
 import type { Feed, FeedState } from "../messages/feed.ts";
-import { visibleLine, visibleLines } from "../text/visible.ts";
+import { visibleLine } from "../text/visible.ts";
 import { Placeholder } from "../ui/problem.tsx";
+import { TerminalText } from "./terminal_text.tsx";
 
 /** Earlier messages are loaded until the first answer is complete, or there are this many. */
 const COMPLETED_MAX = 10_000;
@@ -22,7 +23,7 @@ export function Conversation({ state, feed, isJson, isNewestFirst, onOpen }: {
   const turns = useMemo(() => turnsOf(messages, isJson), [messages, messages.length, isJson]);
   const view = useRef<HTMLDivElement>(null);
   const isAtEnd = useRef(isNewestFirst);
-  const isCut = turns[0]?.kind !== "whole" && turns[0]?.kind !== "other";
+  const isCut = !isJson || (turns[0]?.kind !== "whole" && turns[0]?.kind !== "other");
   useEffect(() => {
     if (isNewestFirst && hasOlder && isCut && messages.length < COMPLETED_MAX) feed?.readOlder();
   }, [state.first, hasOlder, isCut]);
@@ -58,7 +59,7 @@ export function Conversation({ state, feed, isJson, isNewestFirst, onOpen }: {
           >
             <bdi>{visibleLine(speaker ?? LABELS[kind])}</bdi>
           </button>
-          <p dir="auto">{visibleLines(text)}</p>
+          <TerminalText text={text} />
         </article>
       ))}
       {turns.length > 0 ? null : (
@@ -70,4 +71,10 @@ export function Conversation({ state, feed, isJson, isNewestFirst, onOpen }: {
   );
 }
 
-const LABELS = { whole: "Message", pieces: "Answer", other: "Data" } as const;
+const LABELS = {
+  whole: "Message",
+  pieces: "Answer",
+  reasoning: "Reasoning",
+  output: "Output",
+  other: "Data",
+} as const;
