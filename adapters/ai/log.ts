@@ -24,6 +24,8 @@ export interface Ending {
   readonly reason: "stopped" | "failed" | "interrupted";
   /** An explanation to show to the user. */
   readonly text: string;
+  /** The stop from this tab isn't stored yet, so the answer can still go on, and even finish. */
+  readonly isPending?: boolean | undefined;
   /** Set if the model has failed for a reason other than the question, such as an outage. */
   readonly isTemporary?: true | undefined;
   /**

@@ -7,11 +7,13 @@
 import type { UrsulaError } from "@ursula/client";
 import type { ChatStatus, UIMessage } from "ai";
 import { activeQueue, hasMessage, isQueuePaused, stepsOf } from "./changes.ts";
-import { isVisible, STOPPED } from "./chunks.ts";
+import { isVisible } from "./chunks.ts";
 import { apply, type Conversation, type Ending } from "./log.ts";
 import type { Entry } from "./outbox.ts";
 import { omittedIn } from "./prompt.ts";
 import { settle } from "./tools.ts";
+
+const STOPPING: Ending = { reason: "stopped", text: "Stopping…", isPending: true };
 
 /** The state of a chat that the frontend renders. */
 export interface ChatView<M extends UIMessage = UIMessage> {
@@ -88,7 +90,7 @@ export function predict(
     stopped.add(change.seen);
     const last = chat.messages.at(-1);
     if (last && chat.isRunning && chat.attempt?.id === change.seen) {
-      chat = apply(chat, { type: "end", message: settle(last), ending: STOPPED });
+      chat = apply(chat, { type: "end", message: settle(last), ending: STOPPING });
     }
   }
   const running = chat.isRunning && chat.attempt ? [chat.attempt] : [];

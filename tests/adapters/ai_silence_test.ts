@@ -91,6 +91,19 @@ Deno.test("a question whose response is lost isn't sent again, and holds up no s
   assert.deepEqual(chat.posts.map(({ change }) => change.type), ["question", "stop"]);
 });
 
+Deno.test("an answer isn't called stopped while the stop is on its way", async () => {
+  await using chat = new SimulatedChat();
+  const page = await chat.open();
+  page.sendMessage({ text: "Hi" });
+  page.stop();
+  await chat.pass(6_000);
+  assert.deepEqual([...page.view.endings.values()], [{
+    reason: "stopped",
+    text: "Stopping…",
+    isPending: true,
+  }]);
+});
+
 Deno.test("a `headers` function that hangs is called again", async () => {
   await using chat = new SimulatedChat();
   const results = [new Promise<HeadersInit>(() => {}), {}];
