@@ -4,7 +4,9 @@
 import assert from "node:assert/strict";
 import { Stage } from "../chat/stage.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
+import { ANSWER_STORIES } from "./answers.ts";
 import { Claude } from "./claude.ts";
+import { OUTAGE_STORIES } from "./outages.ts";
 import { STORIES } from "./stories.ts";
 import { visit } from "./visit.ts";
 
@@ -172,7 +174,9 @@ Deno.test("the starter's page shows", browserOptions, async (test) => {
     );
   });
 
-  for (const [name, story] of Object.entries(STORIES)) {
+  for (
+    const [name, story] of Object.entries({ ...STORIES, ...ANSWER_STORIES, ...OUTAGE_STORIES })
+  ) {
     await test.step(name, async () => {
       await using user = await visit(stage, browser, claude);
       await story(user);

@@ -1,10 +1,11 @@
 import { type MouseEvent, useEffect, useRef, useState } from "react";
-import { nameOf } from "../shared.ts";
+import { nameOf, shorten } from "../shared.ts";
 import { type Account, changeAccount } from "./account.ts";
 import { newChat, useOpenChat } from "./address.ts";
 import { Chat } from "./Chat.tsx";
 import { deleteDrafts } from "./drafts.ts";
 import { useChatList, useUnsentChats } from "./list.ts";
+import { useArrivals } from "./unsent.ts";
 
 export function App({ account }: { account: Account }) {
   const { id, question, goTo, begin } = useOpenChat();
@@ -14,8 +15,13 @@ export function App({ account }: { account: Account }) {
 
   const chats = useChatList(account, id);
   const unsent = useUnsentChats(chats);
+  useArrivals(account, chats);
   const open = chats.find((chat) => chat.id === id);
-  const title = (open ?? unsent.find((chat) => chat.id === id))?.title ?? "New chat";
+  // A chat is only listed once the backend has its first question.
+  const unlisted = [...unsent].filter(([id]) => !chats.some((chat) => chat.id === id))
+    .map(([id, text]) => ({ id, title: shorten(text), answers: 0, read: 0 }));
+  const rows = [...unlisted, ...chats];
+  const title = rows.find((chat) => chat.id === id)?.title ?? "New chat";
   const unread = chats.reduce(
     (sum, chat) => sum + (chat === open ? 0 : chat.answers - chat.read),
     0,
@@ -66,7 +72,7 @@ export function App({ account }: { account: Account }) {
           New chat
         </button>
         <ul>
-          {unsent.map((chat) => (
+          {rows.map((chat) => (
             <li key={chat.id}>
               <a
                 href={`#${chat.id}`}
@@ -74,18 +80,7 @@ export function App({ account }: { account: Account }) {
                 aria-current={chat.id === id ? "page" : undefined}
               >
                 <span className="title" dir="auto">{chat.title}</span>
-                <small>Not sent yet</small>
-              </a>
-            </li>
-          ))}
-          {chats.map((chat) => (
-            <li key={chat.id}>
-              <a
-                href={`#${chat.id}`}
-                onClick={(event) => follow(event, chat.id)}
-                aria-current={chat === open ? "page" : undefined}
-              >
-                <span className="title" dir="auto">{chat.title}</span>
+                {unsent.has(chat.id) && chat !== open && <small>Not sent yet</small>}
                 {chat !== open && <Unread count={chat.answers - chat.read} />}
               </a>
             </li>

@@ -5,11 +5,13 @@ import { chatOf } from "../shared.ts";
 import type { Account } from "./account.ts";
 import { isNewChat, newChat } from "./address.ts";
 import { Composer } from "./Composer.tsx";
-import { addToDraft, getDraft, setDraft, useDraft, useDraftNames } from "./drafts.ts";
+import { addToDraft, getDraft, moveDraft, setDraft, useDraft, useDraftNames } from "./drafts.ts";
 import { focusQuestion, passFocus } from "./focus.ts";
+import { LeftOver } from "./LeftOver.tsx";
 import { Answer, Question } from "./Messages.tsx";
 import { isSilent } from "./parts.ts";
 import { type Problem, takeBack, useRejectedEdit } from "./rejected.ts";
+import { newQuestionId, useUnsent } from "./unsent.ts";
 
 const SUGGESTIONS = [
   "How do I brew green tea?",
@@ -89,7 +91,21 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
     setDraft(`${id}/cancelled`, undefined);
   }, [exists, isCancelled, id]);
 
-  const draft = `${isNewChat(id) ? "new" : id}/next`;
+  // A first question from another tab, and edits of questions that the chat has lost.
+  const strays = useDraftNames().filter((name) => {
+    if (chat.isLoading) return false;
+    if (name === `${id}/first`) return chat.messages.length === 0;
+    return name.startsWith(`${id}/edit/`) &&
+      !chat.messages.some((message) => name === `${id}/edit/${message.id}`);
+  });
+  const leftOvers = useUnsent(chat);
+
+  // The address can name a chat that is deleted, or another user's. The list doesn't lead back to it.
+  const isBlank = !chat.isLoading && chat.messages.length + strays.length + leftOvers.length === 0;
+  const draft = `${isNewChat(id) || isBlank ? "new" : id}/next`;
+  useLayoutEffect(() => {
+    if (isBlank) moveDraft(`${id}/next`, "new/next");
+  }, [isBlank, id]);
   const rejectedEdit = useRejectedEdit(chat, draft);
 
   // Another tab can send or cancel the first question after it was rejected in this one.
@@ -100,14 +116,6 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
     if (isCancelled && !isStored) leave();
   }, [chat.rejected, isCancelled]);
 
-  // A first question from another tab, and edits of questions that the chat has lost.
-  const strays = useDraftNames().filter((name) => {
-    if (chat.isLoading) return false;
-    if (name === `${id}/first`) return chat.messages.length === 0;
-    return name.startsWith(`${id}/edit/`) &&
-      !chat.messages.some((message) => name === `${id}/edit/${message.id}`);
-  });
-
   const scroller = useRef<HTMLDivElement>(null);
   function ask(text: string) {
     rejectedEdit?.dismiss();
@@ -117,7 +125,10 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
     const isFirst = isEmpty && chat.pending.has(id);
     if (isNewChat(id) || (isEmpty && !isFirst)) return takeBack(chat, `${begin(text)}/next`);
     // Without a body, any tab of the user can hand a queued question to a restarted backend.
-    chat.sendMessage({ text }, isFirst ? { body: { isFirst } } : {});
+    chat.sendMessage(
+      { id: newQuestionId(), parts: [{ type: "text", text }] },
+      isFirst ? { body: { isFirst } } : {},
+    );
     scroller.current?.scrollTo({ top: 0 }); // its end
   }
 
@@ -135,8 +146,7 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
 
   /** This chat isn't in the list, so the user wouldn't find its draft again. */
   function leave() {
-    addToDraft("new/next", getDraft(draft) ?? "");
-    setDraft(draft, undefined);
+    moveDraft(`${id}/next`, "new/next");
     goTo(newChat());
   }
 
@@ -171,7 +181,15 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
               onCancel={name === `${id}/first` ? cancelFirst : focusQuestion}
             />
           ))}
-          {chat.messages.length + strays.length === 0 && !chat.isLoading && (
+          {!chat.isLoading &&
+            leftOvers.map((id) => (
+              <LeftOver
+                key={id}
+                {...{ chat, id }}
+                onDismiss={(text) => addToDraft(draft, text)}
+              />
+            ))}
+          {isBlank && (
             <section className="welcome">
               <h2>How can I help?</h2>
               {SUGGESTIONS.map((text) => (

@@ -3,14 +3,13 @@ import { changeAccount } from "./account.ts";
 
 export function Login() {
   const [error, setError] = useState("");
+  const [isBusy, setBusy] = useState(false);
   async function logIn(event: SubmitEvent<HTMLFormElement>) {
     event.preventDefault();
-    setError(
-      await changeAccount(
-        "login",
-        Object.fromEntries(new FormData(event.currentTarget)),
-      ),
-    );
+    setError("");
+    setBusy(true);
+    setError(await changeAccount("login", Object.fromEntries(new FormData(event.currentTarget))));
+    setBusy(false);
   }
   return (
     <form className="login" onSubmit={logIn}>
@@ -37,7 +36,7 @@ export function Login() {
         />
       </label>
       {error && <p role="alert" className="problem">{error}</p>}
-      <button type="submit" className="primary">Log in</button>
+      <button type="submit" className="primary">{isBusy ? "Logging in…" : "Log in"}</button>
     </form>
   );
 }

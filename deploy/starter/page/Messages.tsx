@@ -117,11 +117,16 @@ export function Answer(
       )}
       {ending && (
         <p
+          role={ending.isPending ? "status" : undefined}
           className={ending.reason === "stopped" ? "notice" : "notice problem"}
         >
           <span data-ending={ending.reason}>{ending.text}</span>
-          {isLast && (
-            <button type="button" ref={passFocus} onClick={() => chat.retry()}>
+          {isLast && !ending.isPending && (
+            <button
+              type="button"
+              ref={passFocus}
+              onClick={() => chat.retry()}
+            >
               Try again
             </button>
           )}

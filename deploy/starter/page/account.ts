@@ -65,7 +65,11 @@ export async function changeAccount(
 }
 
 function reloadAfter(action: "login" | "logout"): void {
-  if (action === "logout") forgetTexts();
+  if (action === "logout") {
+    forgetTexts();
+    // The next user begins with a new chat.
+    history.replaceState(null, "", location.pathname);
+  }
   location.reload();
 }
 

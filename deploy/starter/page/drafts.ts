@@ -3,6 +3,7 @@
 //   CHAT/next        the next question
 //   CHAT/first       the first question, until the backend has it
 //   CHAT/cancelled   marks a first question that no tab may send any more
+//   CHAT/unsent/ID   a later question or an edit, until the backend has it
 //   CHAT/edit/ID     an unfinished edit of a question
 //
 // CHAT is the id of a chat, or `new` for the one that has yet to begin.
@@ -31,6 +32,13 @@ export function setDraft(name: string, text: string | undefined): void {
 /** Puts a text before what a draft already has. */
 export function addToDraft(name: string, text: string): void {
   setDraft(name, [text, getDraft(name)].filter(Boolean).join("\n\n"));
+}
+
+/** Moves the text of a draft to the beginning of another. */
+export function moveDraft(from: string, to: string): void {
+  const text = getDraft(from);
+  if (text) addToDraft(to, text);
+  setDraft(from, undefined);
 }
 
 /** Deletes the drafts of one chat, or else of all. */

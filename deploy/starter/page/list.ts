@@ -1,6 +1,6 @@
 import { useStream } from "@ursula/adapters/react";
 import { useEffect, useMemo, useSyncExternalStore } from "react";
-import { chatsOf, type ListedChat, type ListEvent, listOf, shorten } from "../shared.ts";
+import { chatsOf, type ListedChat, type ListEvent, listOf } from "../shared.ts";
 import type { Account } from "./account.ts";
 import { deleteDrafts, getDraft, setDraft, useDraftNames } from "./drafts.ts";
 import { repairList } from "./repair.ts";
@@ -40,15 +40,16 @@ export function useChatList(
   return chats;
 }
 
-/** Returns the chats that aren't listed, because their first question hasn't reached the backend. */
-export function useUnsentChats(listed: ListedChat[]): { id: string; title: string }[] {
-  const ids = useDraftNames().flatMap((name) => /^([^/]+)\/first$/.exec(name)?.[1] ?? []);
-  const isListed = (id: string) => listed.some((chat) => chat.id === id);
+/** Returns the text of an unsent message for each chat that has one, by the id of the chat. */
+export function useUnsentChats(listed: ListedChat[]): Map<string, string> {
+  const names = useDraftNames().filter((name) => /^[^/]+\/(first$|unsent\/)/.test(name));
   useEffect(() => {
-    for (const id of ids.filter(isListed)) setDraft(`${id}/first`, undefined);
+    for (const { id } of listed) {
+      if (names.includes(`${id}/first`)) setDraft(`${id}/first`, undefined);
+    }
   });
-  return ids.filter((id) => !isListed(id))
-    .map((id) => ({ id, title: shorten(getDraft(`${id}/first`) ?? "") }));
+  // The oldest message of a chat comes last, and wins.
+  return new Map(names.reverse().map((name) => [name.split("/")[0], getDraft(name) ?? ""]));
 }
 
 function onVisibilityChange(listener: () => void): () => void {

@@ -6,6 +6,7 @@ import type { Message } from "../server/assistant.ts";
 import { addToDraft, getDraft, setDraft, useDraft } from "./drafts.ts";
 import { textOf } from "./parts.ts";
 import { confirmRemoval } from "./removal.ts";
+import { unsentDraft } from "./unsent.ts";
 
 type Chat = DurableChat<Message>;
 
@@ -56,5 +57,6 @@ export function takeBack(chat: Chat, draft: string, exceptId?: string): void {
     addToDraft(draft, texts.join("\n\n"));
     setDraft(`${chat.id}/first`, undefined);
   }
+  for (const { id } of chat.rejected ?? []) setDraft(unsentDraft(chat.id, id), undefined);
   chat.clearError();
 }

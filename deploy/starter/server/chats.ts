@@ -7,6 +7,7 @@ import { chatOf, isChatId, QUESTION_LENGTH_MAX, titleOf } from "../shared.ts";
 import { answer, type Message } from "./assistant.ts";
 import { CHAT_BYTES, isLarger, limitRequests, RateLimit } from "./limits.ts";
 import { ignoreMissing, note } from "./list.ts";
+import { PATIENCE_MS } from "./ursula.ts";
 
 const STILL_LISTED =
   "The chat is deleted, but stays in the list because there is still no space. " +
@@ -85,7 +86,7 @@ export function createChats(
       if (!user) return c.text("Please log in again.", 401);
       if (!isChatId(id)) return c.notFound();
       // This also stops its model.
-      await ursula.stream(chatOf(user, id)).delete();
+      await ursula.stream(chatOf(user, id)).delete({ signal: AbortSignal.timeout(PATIENCE_MS) });
       questions.forget(chatOf(user, id));
       // Answers have streams below their chat, which would take up space for another hour.
       await ursula.bucket("users").deleteStreams({ prefix: `${user}/chats/${id}/` }).catch(

@@ -5,6 +5,7 @@ import { deleteCookie, setSignedCookie } from "hono/cookie";
 import { parseSigned } from "hono/utils/cookie";
 import { idOf, listOf, type Session } from "../shared.ts";
 import type { Keys } from "./tokens.ts";
+import { PATIENCE_MS } from "./ursula.ts";
 
 const COOKIE = "chat_user";
 const LOGIN_SECONDS = 7 * 86_400;
@@ -41,7 +42,12 @@ export function createLogin(
         return c.text("The password is wrong.", 401);
       }
       const user = idOf(name);
-      await ursula.stream(listOf(user)).create();
+      try {
+        await ursula.stream(listOf(user)).create({ signal: AbortSignal.timeout(PATIENCE_MS) });
+      } catch (error) {
+        console.error(`A login has failed. Does Ursula work at ${ursulaUrls}? (${error})`);
+        return c.text("Your chats can't be reached at the moment. Please try again later.", 503);
+      }
       const value = `${user}:${Date.now() + LOGIN_SECONDS * 1000}`;
       const options = {
         httpOnly: true,

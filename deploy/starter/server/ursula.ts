@@ -5,6 +5,8 @@ import type { Keys } from "./tokens.ts";
 
 /** What each user can store. `bucket.setQuota()` gives a single user another amount. */
 const USER_QUOTA = "100MiB";
+/** How long a login or a deletion waits for Ursula. That is enough for a change of leader. */
+export const PATIENCE_MS = 5_000;
 
 /** Runs Ursula in this process. `ursulactl` also needs the next port. */
 export async function startUrsula(port: number, dataDir: string, { authFile }: Keys) {
