@@ -52,10 +52,10 @@ const PLURAL_PREFIX = "/v1/streams/";
  */
 const STATE_PREFIX = "/v1/state/";
 /**
- * Needed for an ambiguous path: `/v1/streams/later` means the stream named `later`. It doesn't mean
- * the `later` route of a stream `streams` in a bucket `v1`.
+ * Ambiguous paths below `/v1/` that name a stream. For example, `/v1/streams/later` means the stream
+ * `later`, and not that route of a stream `streams` in a bucket `v1`.
  */
-const LATER_STREAM = "streams/later";
+const FLAT_NAMES: readonly string[] = ["streams/later", "streams/checkpoint", "state/checkpoint"];
 const PROXY = "/v1/proxy";
 const ANSWER = `${PROXY}/{id}`;
 /** Documents for `YjsProvider` are below this path. */
@@ -252,7 +252,7 @@ function belowStream(
   const [name = "", offset] = segments;
   const last = name === "signals" ? "/{channel}" : "/{offset}";
   const pattern = `${STREAM}/${name}${offset === undefined ? "" : last}`;
-  if (bucket === "v1" && `${id}/${name}` === LATER_STREAM) return "not_found";
+  if (bucket === "v1" && FLAT_NAMES.includes(`${id}/${name}`)) return "not_found";
   if (id === "streams" && segments.length === 1 && name === "fold") {
     return bucketRoute("/{bucket}/streams/fold", bucket);
   }

@@ -16,7 +16,7 @@ import { copyText } from "../text.ts";
 import { outcomeOffBoundary, type PublishPlan } from "./snapshot_commands.ts";
 
 /** The limits that `unlimited` sets, see `protocol/exemption.ts`. Results of entries depend on them. */
-export const UNLIMITED = { maxAgeSeconds: 3_155_760_000, maxBytes: 2 ** 53 - 1 } as const;
+const UNLIMITED = { maxAgeSeconds: 3_155_760_000, maxBytes: 2 ** 53 - 1 } as const;
 
 /** Whether a stream's snapshot and messages still give its whole state. */
 export function isComplete(stream: Stream): boolean {

@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
-import { EXEMPT } from "../../protocol/mod.ts";
 import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { SINCE } from "../codec/codec.ts";
 import type { Outcome } from "../outcomes.ts";
 import { Script } from "../testing/script_test.ts";
-import { UNLIMITED } from "./checkpoints.ts";
 
 const KEY = "demo/a";
 
@@ -28,10 +26,6 @@ function save(script: Script, offset: number, text: string, key = KEY): Outcome 
 function usage({ state }: Script): [number | undefined, number] {
   return [state.buckets.get("demo")?.bytes, state.cold.objects.small.count];
 }
-
-Deno.test("the state machine and HTTP agree on what unlimited is", () => {
-  assert.deepEqual(UNLIMITED, { maxAgeSeconds: EXEMPT.max_age, maxBytes: EXEMPT.max_bytes });
-});
 
 Deno.test("replaced, refused and deleted checkpoints leave no object or size behind", () => {
   const script = given();

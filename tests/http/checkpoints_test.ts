@@ -155,6 +155,14 @@ function onBackend(backend: Backend): void {
     }
   });
 
+  test("the paths of the State Protocol still reach a stream named checkpoint", async (api) => {
+    for (const name of ["checkpoint", "checkpoint/1"]) {
+      const headers = { "content-type": "application/json" };
+      assertStatus(await api.send("PUT", `/v1/state/${name}`, { headers }), 201);
+      assertStatus(await api.head(`/v1/streams/${name}`), 200);
+    }
+  });
+
   test("a fork at or after the checkpoint keeps it when its source loses it", async (api) => {
     const path = await withMessages(api);
     await save(api, path, 4, "STATE");
