@@ -27,6 +27,7 @@ export { Group } from "./group.ts";
 export {
   type CommandResult,
   cutSlices,
+  headOf,
   isSuperseded,
   isUnknown,
   joinSlices,

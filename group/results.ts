@@ -190,10 +190,18 @@ function stampFor(since: Since, time: Pick<GroupTime, "now" | "dateOf" | "stampO
   return { ...since, ms: time.stampOf(dateMs), isAgo: false };
 }
 
+/**
+ * Returns the fields of a plan, except for those that have or locate its bytes. Spreading the plan
+ * won't do, because some plans inherit their fields from a prototype.
+ */
+export function headOf(plan: ReadPlan): Omit<ReadPlan, "slices" | "cold" | "source"> {
+  const { facts, from, next, messageEnd, upToDate, snapshot, checkpoint } = plan;
+  return { facts, from, next, messageEnd, upToDate, snapshot, checkpoint };
+}
+
 /** Returns a plan with the same bounds, but without data. */
 function withoutBytes(plan: ReadPlan): ReadPlan {
-  const { facts, from, next, messageEnd, upToDate, snapshot } = plan;
-  return { facts, from, next, messageEnd, upToDate, snapshot, slices: [] };
+  return { ...headOf(plan), slices: [] };
 }
 
 const EMPTY = new Uint8Array(0);

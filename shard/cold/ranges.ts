@@ -1,4 +1,4 @@
-import type { ReadRequest, ReadResult } from "../../group/mod.ts";
+import { headOf, type ReadRequest, type ReadResult } from "../../group/mod.ts";
 import { LruCache } from "../../io/mod.ts";
 import {
   type ColdPiece,
@@ -27,9 +27,7 @@ export function isCold(result: ReadResult): result is { readonly plan: ColdPlan 
  */
 export function owned(result: ReadResult, omitBytes = false): ReadResult {
   if (!("plan" in result)) return result;
-  const { plan } = result;
-  const { facts, from, next, messageEnd, upToDate, snapshot, checkpoint } = plan;
-  const same = { facts, from, next, messageEnd, upToDate, snapshot, checkpoint };
+  const { plan } = result, same = headOf(plan);
   if (!isCold(result)) return { plan: { ...same, slices: plan.slices } };
   const { cold } = result.plan;
   const pieces = omitBytes ? [] : ownPieces(cold.pieces);

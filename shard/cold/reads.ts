@@ -5,6 +5,7 @@ import {
   type Completion,
   fitsRoom,
   type Group,
+  headOf,
   type MaybePromise,
   READ_SOURCE,
   type ReadRequest,
@@ -388,10 +389,9 @@ export class ColdReads {
     const [startEnds, endEnds] = await Promise.all([starts, ends]);
     const settled = settleRead(plan, { startEnds, endEnds });
     if ("refused" in settled) return settled;
-    const { facts, from, next, messageEnd, upToDate, snapshot } = settled;
     const source = READ_SOURCE.store;
     const slices = omitBytes ? [] : await this.#slicesOf(group, settled, signal);
-    return { plan: { facts, from, next, messageEnd, upToDate, snapshot, slices, source } };
+    return { plan: { ...headOf(settled), slices, source } };
   }
 
   /** Reads all bytes of a plan whose bounds are final. Whole blocks of the cache aren't copied. */

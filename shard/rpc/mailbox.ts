@@ -3,6 +3,7 @@ import {
   type CommandResult,
   cutSlices,
   fitsRoom,
+  headOf,
   type LiveEvent,
   READ_SOURCE,
   type ReadRequest,
@@ -354,17 +355,13 @@ export class Mailbox {
 
   #replyToRead(id: number, result: ReadResult, { room }: ReadRequest): void {
     if (!("plan" in result)) return this.#sendResult(id, result);
-    // Copy the fields one by one: some plans inherit them from a prototype, and the encoder skips
-    // inherited fields.
-    const { slices, facts, from, next, messageEnd, upToDate, snapshot, checkpoint, source } =
-      result.plan;
+    const { slices, from, next, source } = result.plan;
     const isParcelFull = room !== undefined && this.#readBytes >= READ_BYTES_MAX;
     const fits = !isParcelFull && fitsRoom(room, READ_SOURCE.replica, next - from, this.#readBytes);
     // Bytes with a source were only fetched because they fit, and would have to be fetched again.
     const body = fits || source !== undefined ? slices : cutSlices(slices, SMALL_READ_BYTES);
     this.#readBytes += bytesOfSlices(body);
-    const plan = { facts, from, next, messageEnd, upToDate, snapshot, checkpoint, source };
-    this.#sendResult(id, plan, body);
+    this.#sendResult(id, { ...headOf(result.plan), source }, body);
   }
 
   /** Sends the result of a read or a question. Later replies and events can overtake a large one. */

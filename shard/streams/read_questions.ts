@@ -3,6 +3,7 @@ import {
   type BootstrapRequest,
   type BootstrapResult,
   type BootstrapStretch,
+  headOf,
   joinSlices,
   type MaybePromise,
   type ReadRequest,
@@ -120,13 +121,8 @@ export const READ_QUESTIONS = {
       result: either(record({ plan }), refused, moved),
       pack(result: ReadResult): unknown {
         if (!("plan" in result)) return result;
-        // Copy the fields one by one: some plans inherit them from a prototype, and the encoder
-        // skips inherited fields.
-        const { slices, facts, from, next, messageEnd, upToDate, snapshot, checkpoint, cold } =
-          result.plan;
-        const bytes = joinSlices(slices);
-        const same = { facts, from, next, messageEnd, upToDate, snapshot, checkpoint };
-        return { plan: { ...same, bytes, cold: cold && packColdRead(cold) } };
+        const { slices, cold } = result.plan, bytes = joinSlices(slices);
+        return { plan: { ...headOf(result.plan), bytes, cold: cold && packColdRead(cold) } };
       },
       unpack(sent: unknown): ReadResult {
         if (!("plan" in (sent as object))) return sent as ReadResult;
