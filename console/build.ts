@@ -10,6 +10,7 @@
 
 import { hash } from "node:crypto";
 import { fileURLToPath } from "node:url";
+import { minify } from "terser";
 
 const ROOT = fileURLToPath(new URL("../", import.meta.url));
 /** The page contains everything in these directories except tests. */
@@ -51,7 +52,8 @@ if (import.meta.main) {
   const page = await Deno.readTextFile(`${ROOT}console/index.html`);
   const files = {
     "index.html": page.replace("SOURCES", await hashSources()),
-    "app.js": await bundle("console/app.tsx"),
+    // Terser saves another 5 kB after gzip.
+    "app.js": (await minify(await bundle("console/app.tsx"), { module: true })).code,
     "search.js": await bundle("console/search/worker.ts"),
     "style.css": await bundle("console/style.css"),
   };
