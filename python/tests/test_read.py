@@ -102,7 +102,7 @@ def test_a_checkpoint_keeps_the_messages(plain: Ursula, bucket: str) -> None:
     assert load() == [b"\xff", 3]
     assert stream.save_checkpoint(6, second)
     assert not stream.save_checkpoint(3, first)
-    with pytest.raises(UrsulaError, match="snapshot_ignored"):
+    with pytest.raises(UrsulaError, match=r"snapshot_ignored: .*checkpoint.*on_snapshot"):
         next(stream.read(start="checkpoint"))
     assert (load(), list(stream.read(live=False))) == ([6], [1, 2, 3])
     assert [stream.delete_checkpoint(), stream.delete_checkpoint()] == [True, False]

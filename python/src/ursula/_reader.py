@@ -317,8 +317,8 @@ def check_complete(
         advice = "to continue with those that are left, pass on_gap"
         raise UrsulaError("messages_skipped", f"{problem}: {advice}")
     if batch.snapshot and not takes_snapshots:
-        message = "a snapshot has replaced these messages: pass on_snapshot, or use batches()"
-        raise UrsulaError("snapshot_ignored", message)
+        problem = f"the next messages of {stream} come as a snapshot, checkpoint or fold state"
+        raise UrsulaError("snapshot_ignored", f"{problem}: pass on_snapshot, or use batches()")
 
 
 def _type_of(response: Response) -> str:
