@@ -337,6 +337,9 @@ export class Stream<T = unknown, S = unknown> {
     offset: string,
     { incarnation, signal }: SnapshotOptions,
   ): Promise<boolean> {
+    if (offset === undefined) {
+      throw new TypeError(`a ${resource} needs the offset of its last batch`);
+    }
     const isBytes = state instanceof Uint8Array;
     const request = this.#ref.connection.send(pathBelow(this.#ref.paths, resource, offset), {
       method: "PUT",

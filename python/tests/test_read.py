@@ -102,6 +102,8 @@ def test_a_checkpoint_keeps_the_messages(plain: Ursula, bucket: str) -> None:
     assert load() == [b"\xff", 3]
     assert stream.save_checkpoint(6, second)
     assert not stream.save_checkpoint(3, first)
+    with pytest.raises(TypeError, match="needs the offset"):
+        stream.save_checkpoint(6, 4)  # type: ignore[arg-type]
     with pytest.raises(UrsulaError, match=r"snapshot_ignored: .*checkpoint.*on_snapshot"):
         next(stream.read(start="checkpoint"))
     assert (load(), list(stream.read(live=False))) == ([6], [1, 2, 3])

@@ -37,6 +37,14 @@ Deno.test("a loop from a checkpoint fails without onSnapshot", async () => {
   await assert.rejects(Array.fromAsync(reader), { code: "snapshot_ignored" });
 });
 
+Deno.test("a state without an offset is refused before any request", async () => {
+  const stream = ursula.stream(newName());
+  for (const method of ["saveCheckpoint", "publishSnapshot"] as const) {
+    // @ts-expect-error: a program in JavaScript can leave it out
+    await assert.rejects(stream[method]("state"), { name: "TypeError", message: /offset/ });
+  }
+});
+
 Deno.test("follow() refuses to start at checkpoints", async () => {
   // @ts-expect-error: a program in JavaScript can pass it
   const reader = ursula.follow("boards/*", { from: "checkpoint", live: false });

@@ -399,6 +399,8 @@ class AsyncStream[T]:
     async def _put_state(
         self, resource: str, state: object, offset: str, incarnation: str | None
     ) -> bool:
+        if not isinstance(offset, str):
+            raise TypeError(f"a {resource} needs the offset of its last batch, as a string")
         is_bytes = isinstance(state, bytes | bytearray | memoryview)
         content_type = BYTES_TYPE if is_bytes else JSON_TYPE
         with ignoring("snapshot_conflict", "offset_trimmed"):
