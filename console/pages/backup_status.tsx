@@ -4,15 +4,17 @@ import type { Operation } from "../../protocol/admin/schemas/backups.ts";
 import { type ClusterNode, readOperation } from "../api/cluster.ts";
 import { token } from "../api/server.ts";
 import { nextBackup } from "../text/next_backup.ts";
-import { formatCount, plural } from "../text/numbers.ts";
+import { formatCount, formatTime, plural } from "../text/numbers.ts";
 import { useLoaded } from "../ui/loaded.ts";
 import { explainError } from "../ui/problem.tsx";
 import { createStore, useStore } from "../ui/store.ts";
 
 const POLL_MS = 1000;
 
+type Started = Operation & { readonly beganMs: number };
+
 /** The backup that was last started in this tab. It outlasts a visit to another page. */
-export const started = createStore<Operation | undefined>(undefined);
+export const started = createStore<Started | undefined>(undefined);
 token.follow(() => started.value = undefined);
 
 /** When the next automatic backup is due, and why it is late. */
@@ -40,21 +42,28 @@ export function StartedBackup({ onDone }: { onDone: () => void }) {
         : operation.state === "running"
         ? <Progress first={operation} />
         : operation.state === "failed"
-        ? <p class="backup problem">{explainError(`your backup failed: ${operation.error}`)}</p>
+        ? (
+          <p class="backup problem">
+            {explainError(`your backup failed: ${operation.error}`)} It began at{" "}
+            {formatTime(operation.beganMs)}.
+          </p>
+        )
         : <p class="backup">Your backup is complete.</p>}
     </div>
   );
 }
 
 /** Follows a backup, and replaces {@linkcode started} when it has ended. */
-function Progress({ first }: { first: Operation }) {
+function Progress({ first }: { first: Started }) {
   const { value = first, error } = useLoaded(
     (signal) => readOperation(first.id, signal),
     [first.id],
     { everyMs: POLL_MS },
   );
   useEffect(() => {
-    if (value.state !== "running" && started.value === first) started.value = value;
+    if (value.state !== "running" && started.value === first) {
+      started.value = { ...first, ...value };
+    }
   }, [value]);
   if (error === undefined) {
     const progress = `${formatCount(value.done)} of ${plural(value.total, "group")}`;

@@ -3,7 +3,7 @@ import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import type { BackupList, BackupSummary } from "../../protocol/admin/schemas/backups.ts";
 import { formatSize } from "../../protocol/values.ts";
 import { beginBackup, type ClusterNode, readBackups, readNodes } from "../api/cluster.ts";
-import { formatAgo, formatCount, formatTime } from "../text/numbers.ts";
+import { formatAgo, formatCount, formatTime, plural } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -61,7 +61,7 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
     "Cold storage",
     "Stored size",
     "Upload backlog",
-    "Failures",
+    "Failed uploads and reads",
   ];
   return (
     <div class="wide">
@@ -81,7 +81,7 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
                 <td>{free === undefined ? "–" : formatSize(free)}</td>
                 <td>{journal ? formatSize(journal.bytes) : "–"}</td>
                 <td>
-                  {cold ? `${formatSize(cold.bytes)} in ${formatCount(cold.objects)} objects` : "–"}
+                  {cold ? `${formatSize(cold.bytes)} in ${plural(cold.objects, "object")}` : "–"}
                 </td>
                 <td>{cold ? formatSize(cold.stored_bytes) : "–"}</td>
                 <td>{cold ? formatSize(cold.backlog_bytes) : "–"}</td>
@@ -143,7 +143,7 @@ function BackupRow({ backup: { at, streams, bytes, kept } }: { backup: BackupSum
 
 function BackUpDialog({ onClose }: { onClose: () => void }) {
   const run = async () => {
-    started.value = await beginBackup();
+    started.value = { ...await beginBackup(), beganMs: Date.now() };
   };
   return (
     <Dialog title="Back up now?" action="Start backup" onAction={run} onClose={onClose}>

@@ -84,5 +84,7 @@ const PLAIN: Readonly<Record<string | number, string>> = {
 /** Turns a message of the server, which is written for logs, into a sentence. */
 function sentence(message: string): string {
   if (message === "") return "";
-  return `${message[0]?.toUpperCase()}${message.slice(1)}${/[.!?…]$/.test(message) ? "" : "."}`;
+  // The errors of cold storage begin with its URL.
+  const text = message.replace(/^(?!\w+:\/\/)./, (first) => first.toUpperCase());
+  return `${text}${/[.!?…]$/.test(message) ? "" : "."}`;
 }

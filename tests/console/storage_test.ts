@@ -38,7 +38,7 @@ browserTest("Storage says when the next backup is due, and how one has ended", a
   await page.getByRole("link", { name: "Cluster" }).click();
   json = { ...operation, state: "failed", error: "<b>no room</b>" };
   await page.getByRole("link", { name: "Storage" }).click();
-  await see("Your backup failed: <b>no room</b>.");
+  await see("Your backup failed: <b>no room</b>. It began at");
 });
 
 const NO_GARAGE = missing("garage");
