@@ -8,18 +8,22 @@
  * @module
  */
 
-// In `ai/`, begin with `log.ts` for what is stored, `handler.ts` for the backend, and `session.ts`
-// for the frontend.
+// In `ai/`, begin with `log.ts` for what is stored, `backend/handler.ts` or `page/session.ts`.
 
-export type { Answer } from "./ai/answers.ts";
-export type { ChatHandlerOptions, ChatRequest, Question, StoredAnswer } from "./ai/options.ts";
-export type { ChatHandler } from "./ai/handler.ts";
-export { createChatHandler } from "./ai/handler.ts";
+export type { Answer } from "./ai/backend/answers.ts";
+export type {
+  ChatHandlerOptions,
+  ChatRequest,
+  Question,
+  StoredAnswer,
+} from "./ai/backend/options.ts";
+export type { ChatHandler } from "./ai/backend/handler.ts";
+export { createChatHandler } from "./ai/backend/handler.ts";
 export type { Conversation, Ending, Queued, QueuedId, StoredConversation } from "./ai/log.ts";
-export { readChat } from "./ai/store.ts";
-export type { ChatSessionOptions } from "./ai/session.ts";
-export { ChatSession } from "./ai/session.ts";
-export type { ChatView } from "./ai/view.ts";
-export { clearUnsentMessages } from "./ai/saved.ts";
-export type { ChatStorage } from "./ai/saved_stores.ts";
-export { newestMessages } from "./ai/window.ts";
+export { readChat } from "./ai/backend/store.ts";
+export type { ChatSessionOptions } from "./ai/page/session.ts";
+export { ChatSession } from "./ai/page/session.ts";
+export type { ChatView } from "./ai/page/view.ts";
+export { clearUnsentMessages } from "./ai/page/saved.ts";
+export type { ChatStorage } from "./ai/page/saved_stores.ts";
+export { newestMessages } from "./ai/backend/window.ts";

@@ -7,17 +7,17 @@
 import type { UIMessage } from "ai";
 // @ts-types="@types/react"
 import { useEffect, useMemo, useRef, useState } from "react";
-import { SavedChanges } from "./ai/saved.ts";
-import { ChatSession, type ChatSessionOptions } from "./ai/session.ts";
-import type { ChatView } from "./ai/view.ts";
+import { SavedChanges } from "./ai/page/saved.ts";
+import { ChatSession, type ChatSessionOptions } from "./ai/page/session.ts";
+import type { ChatView } from "./ai/page/view.ts";
 import { idOf } from "./ai/wire.ts";
 import { identityOf } from "./identity.ts";
 import { useCommitEffect } from "./react/commit.ts";
 import { useScope } from "./react/scope.ts";
 
 export type { Ending } from "./ai/log.ts";
-export type { ChatStorage } from "./ai/saved_stores.ts";
-export { clearUnsentMessages } from "./ai/saved.ts";
+export type { ChatStorage } from "./ai/page/saved_stores.ts";
+export { clearUnsentMessages } from "./ai/page/saved.ts";
 
 /** Options of {@linkcode useDurableChat}. */
 export interface UseDurableChatOptions<M extends UIMessage = UIMessage>

@@ -20,8 +20,8 @@ import {
   verifyBackup,
 } from "../storage/backups/mod.ts";
 import { type ColdBackend, type ColdStore, openColdStore } from "../storage/cold/mod.ts";
-import { BackupSource } from "./copy/backup_source.ts";
-import { ClusterStore } from "./copy/cluster_store.ts";
+import { BackupSource } from "./copy/source/backup_source.ts";
+import { ClusterStore } from "./copy/source/cluster_store.ts";
 import type { StreamSelection } from "./copy/stream_selection.ts";
 import type { Remote } from "./copy/remote.ts";
 import { CliError, messageOf, UsageError } from "./errors.ts";

@@ -5,7 +5,7 @@
  */
 
 import { EXEMPT } from "../protocol/mod.ts";
-import type { Limits } from "./copy/retention.ts";
+import type { Limits } from "./copy/target/retention.ts";
 
 /** The name of a retention limit. */
 export type LimitName = keyof Limits;

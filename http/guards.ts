@@ -8,7 +8,7 @@
  * ```
  *
  * Without an auth file, `foreign_pages.ts` takes the place of the first two, before the routing.
- * `tests/http/guards_test.ts` tries all of them on every route.
+ * `tests/http/auth/guards_test.ts` tries all of them on every route.
  *
  * @module
  */

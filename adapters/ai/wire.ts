@@ -15,7 +15,7 @@ export interface ChangeRequest {
   readonly body: Record<string, unknown>;
   /** In a check, the bodies with which the page has sent the questions that are queued. */
   readonly bodies?: readonly Record<string, unknown>[] | undefined;
-  /** Identifies the page's user or tab; see `sender.ts`. */
+  /** Identifies the page's user or tab; see `page/sender.ts`. */
   readonly sender?: string | undefined;
   /** The ids in `Conversation.lost` that the page's user has seen and may clear. */
   readonly lost?: readonly string[] | undefined;

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
-import { skipping } from "./pieces.ts";
-import { isCopyOf, sharedLength } from "./plan.ts";
-import { progressOf } from "./progress.ts";
-import { checkPolicy } from "./retention.ts";
-import { Conflict, type SourceStream } from "./source.ts";
-import type { Target } from "./target.ts";
-import { ursulaStream } from "./ursula_reader.ts";
+import { skipping } from "./source/pieces.ts";
+import { isCopyOf, sharedLength } from "./target/plan.ts";
+import { progressOf } from "./target/progress.ts";
+import { checkPolicy } from "./target/retention.ts";
+import { Conflict, type SourceStream } from "./source/source.ts";
+import type { Target } from "./target/target.ts";
+import { ursulaStream } from "./source/ursula_reader.ts";
 
 /**
  * Compares a copy with its source without changing either. Returns a remark for the operator, if

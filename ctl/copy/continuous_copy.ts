@@ -7,8 +7,8 @@ import { pause } from "../time.ts";
 import { type CopyJob, ServerUnreachable, STREAMS_AT_A_TIME } from "./job.ts";
 import { type Missing, missingText } from "./missing_jobs.ts";
 import { isOutage } from "./remote.ts";
-import type { ServerSource } from "./server_source.ts";
-import { FatalCopyError, type Listed } from "./source.ts";
+import type { ServerSource } from "./source/server_source.ts";
+import { FatalCopyError, type Listed } from "./source/source.ts";
 
 const PAUSE_MS = 500;
 /**
@@ -141,7 +141,7 @@ export class ContinuousCopy {
         // change feed doesn't report. So the last round visits all streams.
         if (isLast && this.#lastOfSource?.partial) this.#needsSweep = true;
         const { cursorDelay, rules: { isPair } } = this.#job;
-        // Cursors are stored one round late, for a safe failover (`cursor_delay.ts`). A new
+        // Cursors are stored one round late, for a safe failover (`target/cursor_delay.ts`). A new
         // standby's first round needn't do that: it can't take over until it has caught up.
         cursorDelay.isEnabled = !isLast && (!isFirst || isPair);
         await this.#round();

@@ -22,7 +22,7 @@ import type { Mode } from "./mode.ts";
 import { Renaming, StreamSelection } from "./stream_selection.ts";
 import { type Remote, unless } from "./remote.ts";
 import { hasLostPosition, type Logs } from "./rollback.ts";
-import type { SourceDescription } from "./source.ts";
+import type { SourceDescription } from "./source/source.ts";
 import { storeTransfer, type Transfers } from "./transfers.ts";
 
 /** A stream's name in the source (`from`) and in the target (`to`). */

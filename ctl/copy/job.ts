@@ -5,17 +5,14 @@
  * | --- | --- |
  * | `job.ts` | goes through the streams, and retries what fails |
  * | `mode.ts` | names the four jobs, and derives their rules |
- * | `visit.ts`, `plan.ts` | decide what to do with one stream |
+ * | `visit.ts` | decides what to do with one stream |
  * | `history.ts` | proves that a side has had a stream that it lacks |
  * | `rollback.ts` | detects that a side has lost the end of its logs |
- * | `inputs.ts`, `rewind.ts` | keep the jobs of an input in step with its copied output |
  * | `missing_jobs.ts` | finds the jobs that a token keeps from the copy |
- * | `stream_copy.ts` | builds it as a draft and publishes it, or extends it |
- * | `progress.ts`, `transfers.ts` | store the state for resuming after an interruption |
- * | `subscriptions.ts` | copies subscriptions |
+ * | `transfers.ts` | stores the state for resuming after an interruption |
  * | `continuous_copy.ts` | repeats the job for streams that change |
- * | `server_source.ts`, `backup_source.ts` | the two kinds of `source.ts` |
- * | `target.ts`, `target_stream.ts` | the requests that write |
+ * | `source/` | reads a server or a backup; begin with `source.ts` |
+ * | `target/` | writes streams, jobs and subscriptions; begin with `plan.ts` and `stream_copy.ts` |
  *
  * @module
  */
@@ -25,17 +22,17 @@ import { bucketOf, type CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { messageOf } from "../errors.ts";
 import { retrying } from "../retry.ts";
-import { ChangeFeed } from "./changes.ts";
+import { ChangeFeed } from "./source/changes.ts";
 import { compareCopy } from "./compare.ts";
-import { CursorDelay } from "./cursor_delay.ts";
-import { HiddenInputs } from "./hidden_inputs.ts";
+import { CursorDelay } from "./target/cursor_delay.ts";
+import { HiddenInputs } from "./target/hidden_inputs.ts";
 import type { CopyHistory } from "./history.ts";
-import { streamsIn } from "./listing.ts";
+import { streamsIn } from "./source/listing.ts";
 import { type Mode, type Rules, rulesOf } from "./mode.ts";
 import type { Renaming } from "./stream_selection.ts";
 import { isOutage, unless } from "./remote.ts";
 import { joinRemarks, type Outcome, type Report } from "./report.ts";
-import { rewind } from "./rewind.ts";
+import { rewind } from "./target/rewind.ts";
 import { lossOfOriginal } from "./rollback.ts";
 import {
   Changed,
@@ -44,9 +41,9 @@ import {
   type Listed,
   type Source,
   type SourceBucket,
-} from "./source.ts";
-import { SubscriptionCopy } from "./subscriptions.ts";
-import type { Target } from "./target.ts";
+} from "./source/source.ts";
+import { SubscriptionCopy } from "./target/subscriptions.ts";
+import type { Target } from "./target/target.ts";
 import { Visit } from "./visit.ts";
 
 /** How many streams are copied concurrently. Each buffers a few chunks of messages in memory. */
@@ -100,7 +97,7 @@ export class CopyJob {
   news = 0;
   /**
    * Streams whose jobs must run again, because the stream with the results of these jobs was
-   * replaced. See `rewind.ts`.
+   * replaced. See `target/rewind.ts`.
    */
   readonly lostInputs: Set<string> = new Set();
   readonly hiddenInputs: HiddenInputs = new HiddenInputs(this);

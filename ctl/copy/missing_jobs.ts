@@ -5,8 +5,8 @@
  */
 
 import type { CopiedCursor } from "../../protocol/mod.ts";
-import type { SourceDescription } from "./source.ts";
-import { hasWork } from "./state.ts";
+import type { SourceDescription } from "./source/source.ts";
+import { hasWork } from "./target/state.ts";
 
 /**
  * What a copied stream lacks:
@@ -14,7 +14,7 @@ import { hasWork } from "./state.ts";
  * - `jobs`: open jobs, because the source's token doesn't get them or their subscription
  * - `earlier_jobs`: open jobs that an earlier copy has left out, and this one can't add
  * - `positions`: how far it has got in its inputs, because the source's token doesn't get that
- * - `inputs`: a check of its inputs, which a token can't access; see `hidden_inputs.ts`
+ * - `inputs`: a check of its inputs, which a token can't access; see `target/hidden_inputs.ts`
  */
 export type Missing = "jobs" | "earlier_jobs" | "positions" | "inputs";
 

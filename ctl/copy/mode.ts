@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { RetentionRule } from "./retention.ts";
+import type { RetentionRule } from "./target/retention.ts";
 
 /**
  * The purpose of a command. A copy counts as a migration until it has read both sides' records.

@@ -5,8 +5,8 @@ import { limitsText } from "../retention_policy.ts";
 import { shellWord } from "../shell.ts";
 import { repeatAdvice } from "./advice.ts";
 import { type Missing, missingText } from "./missing_jobs.ts";
-import type { Limits } from "./retention.ts";
-import type { ConflictKind } from "./source.ts";
+import type { Limits } from "./target/retention.ts";
+import type { ConflictKind } from "./source/source.ts";
 
 /** How many stream names a dry run prints. Streams with problems are always printed. */
 const NAMES_SHOWN = 5;

@@ -2,8 +2,8 @@ import { CliError } from "../errors.ts";
 import { plural } from "../output.ts";
 import { shellWord } from "../shell.ts";
 import type { CopyJob } from "./job.ts";
-import { noteOf } from "./progress.ts";
-import { deletingLimit, isTrimmedBy, type Limits } from "./retention.ts";
+import { noteOf } from "./target/progress.ts";
+import { deletingLimit, isTrimmedBy, type Limits } from "./target/retention.ts";
 
 /**
  * Validates a restore against the backup before anything is written.

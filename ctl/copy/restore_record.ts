@@ -7,7 +7,7 @@
 
 import { type BackupSummary, RESTORE_HOLD_MS, type Transfer } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
-import { type BackupChoice, isOwnStore } from "./chosen_backup.ts";
+import { type BackupChoice, isOwnStore } from "./source/chosen_backup.ts";
 import { StreamSelection } from "./stream_selection.ts";
 
 /**

@@ -16,9 +16,9 @@ import {
   parseLogPosition,
   TERM_STARTS_MAX,
 } from "../../protocol/mod.ts";
-import { isCopyOf } from "./plan.ts";
-import { noteOf, progressOf } from "./progress.ts";
-import type { SourceDescription } from "./source.ts";
+import { isCopyOf } from "./target/plan.ts";
+import { noteOf, progressOf } from "./target/progress.ts";
+import type { SourceDescription } from "./source/source.ts";
 
 /**
  * The state of a cluster's Raft logs: where each group's log ends now (`cursor`), and the starts of

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { TERM_STARTS_MAX } from "../../protocol/mod.ts";
-import { formatNote, formatProgress } from "./progress.ts";
+import { formatNote, formatProgress } from "./target/progress.ts";
 import { hasLostPosition, lossIn, lossOfOriginal } from "./rollback.ts";
-import type { SourceDescription } from "./source.ts";
+import type { SourceDescription } from "./source/source.ts";
 
 /** Group 1 has entries up to index 4 and time 100, and from index 5 and time 200 on. */
 const LOGS = { cursor: "p~9~9", terms: [[], [{ index: 5, ms: 200, previous_ms: 100 }]] };

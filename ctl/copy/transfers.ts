@@ -7,7 +7,7 @@
 import { CONTENT_TYPE, COPY_PATHS, type Transfer } from "../../protocol/mod.ts";
 import type { StreamSelection } from "./stream_selection.ts";
 import type { Remote } from "./remote.ts";
-import { jsonFor } from "./ursula_reader.ts";
+import { jsonFor } from "./source/ursula_reader.ts";
 
 /** A cluster's records of copies and restores into it, the latest first. */
 export interface Transfers {

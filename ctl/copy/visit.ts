@@ -8,12 +8,12 @@ import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
 import { compareCopy } from "./compare.ts";
-import { canCopyAnew } from "./folds.ts";
+import { canCopyAnew } from "./target/folds.ts";
 import type { Names } from "./history.ts";
-import { Inputs } from "./inputs.ts";
+import { Inputs } from "./target/inputs.ts";
 import type { CopyJob } from "./job.ts";
 import { missingJobs } from "./missing_jobs.ts";
-import { hasSeen, isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
+import { hasSeen, isCopyOf, type Plan, planFor, sharedLength } from "./target/plan.ts";
 import {
   acceptedMsOf,
   hasOwnSchedule,
@@ -21,11 +21,11 @@ import {
   noteOf,
   originOf,
   progressOf,
-} from "./progress.ts";
-import { restorePending } from "./pending_snapshots.ts";
+} from "./target/progress.ts";
+import { restorePending } from "./target/pending_snapshots.ts";
 import { type Finding, joinRemarks, type Outcome } from "./report.ts";
-import { checkPolicy } from "./retention.ts";
-import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
+import { checkPolicy } from "./target/retention.ts";
+import { inputsLostWith, remarkOn, rewind } from "./target/rewind.ts";
 import { lossIn, lossOfOriginal } from "./rollback.ts";
 import {
   Changed,
@@ -34,11 +34,11 @@ import {
   type Listed,
   type SourceDescription,
   type SourcePath,
-} from "./source.ts";
-import { hasWork } from "./state.ts";
-import { type Copied, StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
-import type { TargetCursor } from "./subscriptions.ts";
-import { deleteIfUnchanged, storeState } from "./target_stream.ts";
+} from "./source/source.ts";
+import { hasWork } from "./target/state.ts";
+import { type Copied, StreamCopy, type StreamCopyOptions } from "./target/stream_copy.ts";
+import type { TargetCursor } from "./target/subscriptions.ts";
+import { deleteIfUnchanged, storeState } from "./target/target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
 
@@ -224,7 +224,7 @@ export class Visit {
     return plan;
   }
 
-  /** Copies a stream anew if that is the only way to get the state of its new fold; see `folds.ts`. */
+  /** Copies a stream anew if only that gets the state of its new fold; see `target/folds.ts`. */
   async #planForFold(
     plan: Plan,
     source: Opened,

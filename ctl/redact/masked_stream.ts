@@ -7,8 +7,8 @@
 import { Buffer } from "node:buffer";
 import { joinBytes } from "../../client/encoding/content.ts";
 import { isBinary, isBinaryAfterText } from "../binary.ts";
-import { isJsonType, type Piece, PIECE_BYTES } from "../copy/pieces.ts";
-import type { SourceStream } from "../copy/source.ts";
+import { isJsonType, type Piece, PIECE_BYTES } from "../copy/source/pieces.ts";
+import type { SourceStream } from "../copy/source/source.ts";
 import { CliError } from "../errors.ts";
 import { parseJson } from "../http.ts";
 import type { Secret } from "./secret.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import * as fc from "fast-check";
-import { PIECE_BYTES } from "../copy/pieces.ts";
-import type { SourceDescription, SourceStream } from "../copy/source.ts";
+import { PIECE_BYTES } from "../copy/source/pieces.ts";
+import type { SourceDescription, SourceStream } from "../copy/source/source.ts";
 import { maskedStream } from "./masked_stream.ts";
 import { Secret } from "./secret.ts";
 

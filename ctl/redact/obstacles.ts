@@ -12,9 +12,9 @@ import {
   type CapturedStream,
   STREAM_SNAPSHOT_OFFSET,
 } from "../../protocol/mod.ts";
-import { uncached } from "../copy/protocol_reader.ts";
+import { uncached } from "../copy/source/protocol_reader.ts";
 import type { Remote } from "../copy/remote.ts";
-import { capturePath, subscriptionsIn } from "../copy/ursula_reader.ts";
+import { capturePath, subscriptionsIn } from "../copy/source/ursula_reader.ts";
 import { CliError } from "../errors.ts";
 import type { Secret } from "./secret.ts";
 

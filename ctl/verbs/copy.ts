@@ -1,7 +1,7 @@
 import { decodeText } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { repeatAdvice } from "../copy/advice.ts";
-import { ChangeFeed } from "../copy/changes.ts";
+import { ChangeFeed } from "../copy/source/changes.ts";
 import { ContinuousCopy } from "../copy/continuous_copy.ts";
 import { CopyHistory } from "../copy/history.ts";
 import { CopyJob, ServerUnreachable } from "../copy/job.ts";
@@ -14,9 +14,9 @@ import {
 } from "../copy/stream_selection.ts";
 import { Remote } from "../copy/remote.ts";
 import { Report } from "../copy/report.ts";
-import { ServerSource } from "../copy/server_source.ts";
-import type { Listed } from "../copy/source.ts";
-import { Target } from "../copy/target.ts";
+import { ServerSource } from "../copy/source/server_source.ts";
+import type { Listed } from "../copy/source/source.ts";
+import { Target } from "../copy/target/target.ts";
 import { transfersIn } from "../copy/transfers.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";

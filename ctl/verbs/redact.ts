@@ -1,10 +1,10 @@
 import { bucketPath, pathsOf } from "../../client/encoding/path.ts";
 import { type CapturedStream, formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import type { Piece } from "../copy/pieces.ts";
+import type { Piece } from "../copy/source/pieces.ts";
 import type { Remote } from "../copy/remote.ts";
-import type { SourceStream } from "../copy/source.ts";
-import { describePath, ursulaStream } from "../copy/ursula_reader.ts";
+import type { SourceStream } from "../copy/source/source.ts";
+import { describePath, ursulaStream } from "../copy/source/ursula_reader.ts";
 import { CliError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { plural } from "../output.ts";

@@ -10,8 +10,8 @@ import { bucketOf, type CapturedStream, formatSize } from "../../protocol/mod.ts
 import { CallError } from "../client.ts";
 import type { Context } from "../context.ts";
 import { Remote, unless } from "../copy/remote.ts";
-import type { SourceBucket } from "../copy/source.ts";
-import { capturePath } from "../copy/ursula_reader.ts";
+import type { SourceBucket } from "../copy/source/source.ts";
+import { capturePath } from "../copy/source/ursula_reader.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { type Amount, BARE_AGE_MS_MIN, type Limit } from "../options.ts";
 import { plural } from "../output.ts";

@@ -2,7 +2,7 @@ import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import { CallError, type NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
 import { StreamSelection } from "../copy/stream_selection.ts";
-import { releaseBucket } from "../copy/release.ts";
+import { releaseBucket } from "../copy/target/release.ts";
 import { Remote } from "../copy/remote.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readChat } from "../../adapters/ai.ts";
 import { EMPTY } from "../../adapters/ai/log.ts";
-import { appendTo } from "../../adapters/ai/store.ts";
+import { appendTo } from "../../adapters/ai/backend/store.ts";
 import { Ursula } from "../../client/mod.ts";
 import { clientOf, stored } from "../client/answers.ts";
 import { eventually } from "../http/expect.ts";

@@ -6,7 +6,7 @@ import {
   type ChatSessionOptions,
   clearUnsentMessages,
 } from "../../adapters/ai.ts";
-import { SavedChanges } from "../../adapters/ai/saved.ts";
+import { SavedChanges } from "../../adapters/ai/page/saved.ts";
 import { platform } from "../../client/mod.ts";
 import { SimulatedChat } from "./ai_simulated.ts";
 

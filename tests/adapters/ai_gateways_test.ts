@@ -1,7 +1,7 @@
 /** Which responses to a chat's message mean that the backend is unreachable. */
 
 import assert from "node:assert/strict";
-import { type Entry, post } from "../../adapters/ai/outbox.ts";
+import { type Entry, post } from "../../adapters/ai/page/outbox.ts";
 
 const ENVELOPE = {} as Parameters<typeof post>[0];
 const ENTRY: Entry = {

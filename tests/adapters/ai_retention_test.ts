@@ -14,10 +14,10 @@ import {
   type Step,
   stepsOf,
 } from "../../adapters/ai/changes.ts";
-import { endingInChat } from "../../adapters/ai/endings.ts";
+import { endingInChat } from "../../adapters/ai/backend/endings.ts";
 import { apply, type ChatEvent, type Conversation, EMPTY } from "../../adapters/ai/log.ts";
 import { promptOf } from "../../adapters/ai/prompt.ts";
-import { readChat, withBacklog } from "../../adapters/ai/store.ts";
+import { readChat, withBacklog } from "../../adapters/ai/backend/store.ts";
 import { eventually } from "../http/expect.ts";
 import { App, clientOf, messageOf, textOf } from "./ai_app.ts";
 

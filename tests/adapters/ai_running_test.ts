@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { Running } from "../../adapters/ai/running.ts";
+import { Running } from "../../adapters/ai/backend/running.ts";
 
 Deno.test("a jump of the clock deletes no entry, but a timer that stays silent does", () => {
   using cleanup = new DisposableStack();

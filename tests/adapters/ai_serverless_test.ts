@@ -3,7 +3,7 @@
 import type { UIMessage } from "ai";
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { readChat } from "../../adapters/ai/store.ts";
+import { readChat } from "../../adapters/ai/backend/store.ts";
 import { Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
 import { api, App } from "./ai_app.ts";

@@ -1,6 +1,6 @@
 /** The content script of `content_script_test.ts`. It reports what it has done in the page's title. */
 
-import { SavedChanges, tabId } from "../../adapters/ai/saved.ts";
+import { SavedChanges, tabId } from "../../adapters/ai/page/saved.ts";
 import { createDurableFetch } from "../../client/fetch.ts";
 import { Ursula } from "../../client/mod.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { ExportedMessageRepositoryItem } from "@assistant-ui/react";
 import * as Y from "yjs";
 import { ChatSession, type ChatSessionOptions, readChat } from "../../adapters/ai.ts";
-import { AttemptStream } from "../../adapters/ai/attempts.ts";
+import { AttemptStream } from "../../adapters/ai/backend/attempts.ts";
 import { streamOfAttempt } from "../../adapters/ai/chunks.ts";
 import { createThreadHistory } from "../../adapters/assistant_ui.ts";
 import { createEventStore } from "../../adapters/mcp.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { APICallError, type UIMessageChunk } from "ai";
 import type { Question } from "../../adapters/ai.ts";
 import { apply, type ChatEvent, EMPTY } from "../../adapters/ai/log.ts";
-import { messagesInView } from "../../adapters/ai/view.ts";
+import { messagesInView } from "../../adapters/ai/page/view.ts";
 import { TEA } from "../adapters/ai_app.ts";
 import { SharedChat, testSeeds } from "./shared_chat.ts";
 

@@ -11,8 +11,8 @@ const FOR_BROWSERS = `
   export * as assistantUi from "./adapters/assistant_ui.ts";
   export * as react from "./adapters/react.ts";
   export * as yjs from "./adapters/yjs.ts";
-  export { ChatSession } from "./adapters/ai/session.ts";
-  export { readChat } from "./adapters/ai/store.ts";
+  export { ChatSession } from "./adapters/ai/page/session.ts";
+  export { readChat } from "./adapters/ai/backend/store.ts";
 `;
 
 const TOO_NEW = [

@@ -155,7 +155,7 @@ function pathComplaint(from: string, to: string): string | undefined {
     return undefined;
   }
   if (
-    /^ctl\/copy\/(backup_source|backup_group|cluster_store)\.ts$/.test(from)
+    /^ctl\/copy\/source\/(backup_source|backup_group|cluster_store)\.ts$/.test(from)
   ) return undefined;
   if (fromFolder === "console" || fromFolder === "ctl") {
     const isBelow = toFolder === "client" || toFolder === "protocol";

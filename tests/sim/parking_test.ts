@@ -1,7 +1,7 @@
 /** Parked streams in clusters, with the product's own policy. */
 
 import assert from "node:assert/strict";
-import { BackupGroupReader } from "../../ctl/copy/backup_group.ts";
+import { BackupGroupReader } from "../../ctl/copy/source/backup_group.ts";
 import type { StreamSelection } from "../../ctl/copy/stream_selection.ts";
 import type { BackupManifest } from "../../protocol/admin/schemas/backups.ts";
 import { mergeRows } from "../../stream/mod.ts";
