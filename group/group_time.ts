@@ -244,7 +244,7 @@ function settleMs(jumpMs: number): number {
 
 /** Longest time between two ticks of a group in which nothing happens. */
 export const QUIET_TICK_MS = 1_000;
-/** Longest time between two ticks of a group that has live readers or bootstraps. */
+/** Longest time between two ticks of a group that has live readers or range reads. */
 const READ_TICK_MS = 100;
 
 /** Minimum time between two `touch` commands, which extend a TTL, for the same stream. */

@@ -14,7 +14,7 @@
  * | `log_entries.ts`, `log_replay.ts` | commands as log entries, and applying them at the start |
  * | `read_index.ts` | the proof that a read is current |
  * | `read_room.ts` | which reads return their plan without their bytes |
- * | `watch.ts`, `bootstraps.ts` | live readers, and reads that span several requests |
+ * | `watch.ts`, `range_reads.ts` | live readers, and long reads in stretches |
  * | `group_time.ts` | the group's clock, and the deadlines of streams |
  * | `command_versions.ts` | which command versions the log may use |
  * | `snapshot_source.ts` | exports of the state for RaftSnapshots |
@@ -50,17 +50,17 @@ export {
 } from "./read_room.ts";
 export type { Completion } from "./completion.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";
-export { BOOTSTRAP_AGE_MS_MAX, KEPT_BYTES_MAX, KeptBytes, STRETCH_BYTES } from "./bootstraps.ts";
+export { KEPT_BYTES_MAX, KeptBytes, RANGE_READ_AGE_MS_MAX, STRETCH_BYTES } from "./range_reads.ts";
 export type {
-  BootstrapBounds,
-  BootstrapBroken,
-  BootstrapRequest,
-  BootstrapResult,
-  BootstrapStart,
-  BootstrapStretch,
   PublishedSnapshot,
+  RangeReadBounds,
+  RangeReadBroken,
+  RangeReadRequest,
+  RangeReadResult,
+  RangeReadStart,
+  Stretch,
   StretchPlan,
-} from "./bootstraps.ts";
+} from "./range_reads.ts";
 export { type CommandPayload, type EarlyBody, joinBody, type SharedBody } from "./log_entries.ts";
 export {
   FOLLOWING_BYTES_MAX,

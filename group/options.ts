@@ -2,7 +2,7 @@ import type { Clock, Random } from "../io/mod.ts";
 import type { AppliedMark, MemberId, Raft, SnapshotMark } from "../raft/mod.ts";
 import type { ReadableLog, StoredGroup } from "../storage/types.ts";
 import type { GroupState } from "../stream/mod.ts";
-import type { BootstrapBounds } from "./bootstraps.ts";
+import type { RangeReadBounds } from "./range_reads.ts";
 import type { VersionOf } from "./command_versions.ts";
 import type { Group } from "./group.ts";
 import type { CommandPayload } from "./log_entries.ts";
@@ -61,8 +61,8 @@ export interface GroupOptions {
   readonly unaskedVersion?: (() => number) | undefined;
   /** Whether reads can rely on the leader's lease. */
   readonly readLease: boolean;
-  /** Limits of bootstraps. If omitted, the group gets a memory budget of its own. */
-  readonly bootstraps?: BootstrapBounds;
+  /** Limits of range reads. If omitted, the group gets a memory budget of its own. */
+  readonly rangeReads?: RangeReadBounds;
   /** Size of a RaftSnapshot's chunks. For tests. */
   readonly snapshotPieceBytes?: number | undefined;
   /** Maximum bytes of entries in one message to another member. For tests. */

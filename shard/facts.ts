@@ -296,7 +296,7 @@ export interface ShardOwnFacts {
   /** How many of the rejected writes found their queue full. The others waited too long. */
   readonly writesRefusedAsFull?: number;
   /**
-   * Trimmed bytes in memory for bootstraps, and bootstraps that were ended because of the limit.
+   * Trimmed bytes in memory for range reads, and range reads that were ended because of the limit.
    */
   readonly kept: BoundFacts;
   /**

@@ -1,12 +1,12 @@
 import {
-  BOOTSTRAP_AGE_MS_MAX,
-  type BootstrapBounds,
   FOLLOWING_BYTES_MAX,
   Group,
   type HasObjects,
   KeptBytes,
   MEMORY_CATCH_UP_BYTES_MAX,
   type RaftMessage,
+  RANGE_READ_AGE_MS_MAX,
+  type RangeReadBounds,
   retainedBytesMax,
   type VersionOf,
 } from "../group/mod.ts";
@@ -20,7 +20,7 @@ import type { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import { TableStore } from "../storage/tables/mod.ts";
 import { shardOf } from "./assignment.ts";
 import { openGroupBackups } from "./backups/open_backups.ts";
-import { BootstrapReads } from "./cold/bootstrap_reads.ts";
+import { StretchReads } from "./cold/stretch_reads.ts";
 import { ColdCounters } from "./cold/facts.ts";
 import type { OwnCopies } from "./cold/own_copies.ts";
 import { Sweeper } from "./cold/sweeper.ts";
@@ -214,7 +214,7 @@ export async function openShard(
   const lanes: OpenLane[] = [];
   const raftSender = new RaftSender(peers, setup, hooks.log);
   const tier = setup.cold && await ColdTier.open(setup.cold, io);
-  const bootstraps = bootstrapBounds(setup, hooks);
+  const rangeReads = rangeReadBounds(setup, hooks);
   // Writes are only spaced out under CPU contention if they are synced. Without syncs, they cost
   // almost nothing.
   const isSynced = setup.directory !== undefined && setup.fsync;
@@ -230,7 +230,7 @@ export async function openShard(
           hooks,
           tier,
           raftSender,
-          bootstraps,
+          rangeReads,
           contention,
           isAlone,
         ),
@@ -289,8 +289,8 @@ export async function openShard(
     cluster: clusterPartsOf(peers, raftSender, lanes, setup, io, hooks, cold),
     isAlone,
     wall: new AgreedClock(io.clock, peers, others, hooks.log, ownWallOf(lastStampMs, setup, parts)),
-    bootstraps: new BootstrapReads(cold?.reads, io.clock, hooks.log),
-    kept: bootstraps.kept,
+    stretches: new StretchReads(cold?.reads, io.clock, hooks.log),
+    kept: rangeReads.kept,
     orders: ordersOf(lanes, setup, io, cold, peers, parking),
     parking,
     cold,
@@ -401,13 +401,13 @@ function ordersOf(
   });
 }
 
-/** Returns the limits for bootstraps, which may last as long as unreferenced objects are kept. */
-function bootstrapBounds(
+/** Returns the limits for range reads, which may last as long as unreferenced objects are kept. */
+function rangeReadBounds(
   { keptBytesMax, cold }: ShardSetup,
   { log }: ShardHooks,
-): BootstrapBounds {
+): RangeReadBounds {
   const kept = new KeptBytes(keptBytesMax, log);
-  return { kept, ageMsMax: cold?.keepsMs ?? BOOTSTRAP_AGE_MS_MAX };
+  return { kept, ageMsMax: cold?.keepsMs ?? RANGE_READ_AGE_MS_MAX };
 }
 
 /** If a node's journals are larger than this, RaftSnapshots are taken to shorten them. */
@@ -420,7 +420,7 @@ async function openLane(
   hooks: LaneHooks,
   tier: ColdTier | undefined,
   raftSender: RaftSender,
-  bootstraps: BootstrapBounds,
+  rangeReads: RangeReadBounds,
   contention: CoreContention | undefined,
   isAlone: () => boolean,
 ): Promise<OpenLane> {
@@ -468,7 +468,7 @@ async function openLane(
             retainedBytesMax(setup.groupCount, setup.allRetainedBytesMax),
           followingBytesMax: files === undefined ? Infinity : FOLLOWING_BYTES_MAX,
           catchUpBytesMax: files === undefined ? MEMORY_CATCH_UP_BYTES_MAX : 0,
-          bootstraps,
+          rangeReads,
         })
       ),
   });

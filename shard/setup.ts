@@ -161,7 +161,7 @@ export interface ShardSetup {
   readonly foldBytesMax?: number;
   /** Limits for the whole node's state. Undefined in tests, as are the next two fields. */
   readonly memory?: MemorySetup;
-  /** Limit for trimmed data that this shard keeps for bootstraps, in bytes. */
+  /** Limit for trimmed data that this shard keeps for range reads, in bytes. */
   readonly keptBytesMax?: number;
   /** Limit for messages and signals that wait for the turns of this shard's readers, in bytes. */
   readonly fanOutBytesMax?: number;

@@ -25,7 +25,7 @@ import {
   type StreamKey,
 } from "../stream/mod.ts";
 import type { GroupBackups } from "./backups/group_backups.ts";
-import type { BootstrapReads } from "./cold/bootstrap_reads.ts";
+import type { StretchReads } from "./cold/stretch_reads.ts";
 import type { ColdTrouble } from "./cold/facts.ts";
 import { checkRange, pinnedRange } from "./cold/object_bytes.ts";
 import { ObjectNumbers } from "./cold/object_numbers.ts";
@@ -151,7 +151,7 @@ export class Shard {
   /** The cold tier's jobs and reads; undefined without cold storage. */
   readonly cold: ColdWork | undefined;
   readonly #sweeper: Sweeper | undefined;
-  readonly bootstraps: BootstrapReads;
+  readonly stretches: StretchReads;
   readonly #kept: KeptBytes;
   readonly orders: Orders;
   readonly parking: Parking | undefined;
@@ -186,7 +186,7 @@ export class Shard {
      * Garbage-collects objects in memory. Only set without a cold tier, which has its own sweeper.
      */
     sweeper?: Sweeper;
-    bootstraps: BootstrapReads;
+    stretches: StretchReads;
     kept: KeptBytes;
     orders: Orders;
     parking?: Parking;
@@ -218,7 +218,7 @@ export class Shard {
     this.#leaders = new LeaderChanges(options.log);
     this.cold = options.cold;
     this.#sweeper = options.sweeper;
-    this.bootstraps = options.bootstraps;
+    this.stretches = options.stretches;
     this.#kept = options.kept;
     this.orders = options.orders;
     this.parking = options.parking;

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { Unavailable } from "../../group/mod.ts";
-import { Bootstrap } from "../../node/streams/streams.ts";
+import { RangeRead } from "../../node/streams/streams.ts";
 import {
   CACHE_CONTROL,
   CONTENT_SECURITY_POLICY,
@@ -30,7 +30,7 @@ import {
 } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
 import { acceptsGzip } from "../transport/compress.ts";
-import { BootstrapChunks } from "./bootstrap_chunks.ts";
+import { MultipartChunks } from "./multipart_chunks.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { MultipartMessages } from "./multipart.ts";
 import { parseRead } from "./read_request.ts";
@@ -76,8 +76,8 @@ async function beginReply(
   limit: number,
 ): Promise<Reply | Unavailable> {
   const isHead = request.method === "HEAD";
-  const begun = await context.streams.bootstrap({ key, incarnation, touch: !isHead });
-  if (!(begun instanceof Bootstrap)) return respondFailure(begun);
+  const begun = await context.streams.beginRangeRead({ key, incarnation, touch: !isHead });
+  if (!(begun instanceof RangeRead)) return respondFailure(begun);
   const boundary = Buffer.from(context.random.bytes(BOUNDARY_BYTES)).toString("hex");
   const headers = bootstrapHeaders(begun, boundary);
   const { snapshot, facts } = begun;
@@ -105,7 +105,7 @@ async function beginReply(
   const parts = new MultipartMessages(boundary, facts.contentType, facts.json);
   const opening = parts.first(snapshot?.contentType ?? DEFAULT_CONTENT_TYPE);
   const first = { opening, pieces, length: snapshotBytes };
-  const chunks = new BootstrapChunks(context, begun, parts, messageBytes, first);
+  const chunks = new MultipartChunks(context, begun, parts, messageBytes, first);
   return await chunks.respond(headers, isAccepted);
 }
 
@@ -138,8 +138,8 @@ export async function respondParts(
   mayCompress = false,
 ): Promise<Reply | undefined> {
   const part = { from, to };
-  const begun = await context.streams.bootstrap({ key, incarnation, part, touch: false });
-  if (!(begun instanceof Bootstrap)) {
+  const begun = await context.streams.beginRangeRead({ key, incarnation, part, touch: false });
+  if (!(begun instanceof RangeRead)) {
     return "unavailable" in begun ? respondFailure(begun) : undefined;
   }
   const boundary = Buffer.from(context.random.bytes(BOUNDARY_BYTES)).toString("hex");
@@ -149,10 +149,10 @@ export async function respondParts(
   const { contentType, json } = facts;
   const offsets = { from, textOf: (position: number) => offsetText(facts, position) };
   const parts = new MultipartMessages(boundary, contentType, json, offsets);
-  return await new BootstrapChunks(context, begun, parts, to - from).respond(headers, mayCompress);
+  return await new MultipartChunks(context, begun, parts, to - from).respond(headers, mayCompress);
 }
 
-function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): HeaderMap {
+function bootstrapHeaders({ facts, snapshot }: RangeRead, boundary: string): HeaderMap {
   const headers = tailHeaders(facts);
   headers[CONTENT_TYPE] = `${PARTS_TYPE}; boundary=${boundary}`;
   headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;

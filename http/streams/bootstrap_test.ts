@@ -170,7 +170,7 @@ Deno.test("bootstrap() says that a stream is closed, and HEAD has the same heade
     if (method === "HEAD") assert.equal(await new Response(body).text(), "");
     else await body?.cancel();
   }
-  assert.ok(node.groups.every(({ bootstraps }) => [...bootstraps.keys()].length === 0));
+  assert.ok(node.groups.every(({ rangeReads }) => [...rangeReads.keys()].length === 0));
   await node.close();
 });
 
@@ -296,7 +296,7 @@ for (const isCold of [false, true]) {
     assert.deepEqual(parts.map(({ bytes }) => textOf(bytes)), messages);
     assert.deepEqual(await textParts(node, "demo/a"), ["text/x-state all", `${TEXT}later`]);
     assert.equal(await keptBytes(node), 0);
-    assert.ok(node.groups.every(({ bootstraps }) => [...bootstraps.keys()].length === 0));
+    assert.ok(node.groups.every(({ rangeReads }) => [...rangeReads.keys()].length === 0));
     await node.close();
   });
 }
@@ -331,7 +331,7 @@ Deno.test("bootstrap() returns 503 if the snapshot can't be read", async () => {
   await node.publish("demo/a", 3, "state");
   node.store.fail("get", "unavailable");
   assert.equal((await node.ask("GET", "/demo/a/bootstrap", undefined, {})).status, 503);
-  assert.ok(node.groups.every(({ bootstraps }) => [...bootstraps.keys()].length === 0));
+  assert.ok(node.groups.every(({ rangeReads }) => [...rangeReads.keys()].length === 0));
   await node.close();
 });
 
@@ -341,7 +341,7 @@ Deno.test("bootstrap() ends if the stream is deleted or the client reads nothing
   await assert.rejects(deleted.rest(), /stream was deleted or trimmed/);
   await deleted.node.close();
   const silent = await begun(false);
-  const sessions = () => silent.node.groups.flatMap(({ bootstraps }) => [...bootstraps.keys()]);
+  const sessions = () => silent.node.groups.flatMap(({ rangeReads }) => [...rangeReads.keys()]);
   await silent.node.clock.run(179_000);
   assert.equal(sessions().length, 1);
   await silent.node.clock.run(2_000);

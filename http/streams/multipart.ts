@@ -1,4 +1,4 @@
-import type { BootstrapStretch } from "../../group/mod.ts";
+import type { Stretch } from "../../group/mod.ts";
 import { OFFSET_DIGITS } from "../../protocol/mod.ts";
 
 /** Size of the response's chunks. A client that takes too long to read one is disconnected. */
@@ -21,7 +21,7 @@ export interface PartOffsets {
   readonly textOf: (position: number) => string;
 }
 
-const NOTHING: BootstrapStretch = {
+const NOTHING: Stretch = {
   bytes: new Uint8Array(0),
   ends: new Uint32Array(0),
   times: [],
@@ -91,7 +91,7 @@ export class MultipartMessages {
   }
 
   /** Sets the next run of message bytes to write. The previous one must be completely written. */
-  setStretch(stretch: BootstrapStretch): void {
+  setStretch(stretch: Stretch): void {
     this.#from += this.#stretch.bytes.length;
     this.#stretch = stretch;
     this.#at = this.#next = this.#time = 0;

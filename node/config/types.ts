@@ -143,7 +143,7 @@ export interface OptionValues {
   readonly coldMaxHotBytesPerGroup: number;
   /** Memory to cache older data for readers, in bytes. */
   readonly coldCacheBytes: number;
-  /** How long a bootstrap response can last, in ms. The store keeps deleted data that long. */
+  /** How long a range read can last, in ms. The store keeps deleted data that long. */
   readonly bootstrapMaxAgeMs: number;
   /** Time between backups to a store that all nodes share, in ms; 0 if none are made. */
   readonly backupIntervalMs: number;

@@ -68,7 +68,7 @@ Deno.test("folding keeps no data of the stream in memory afterwards", async () =
     await run(appendOf(KEY, text));
     await ask();
   }
-  assert.equal(group.bootstraps.sessions.size, 0);
+  assert.equal(group.rangeReads.sessions.size, 0);
 });
 
 Deno.test("a message that can't be folded ends the fold, and the state before it stays", async () => {

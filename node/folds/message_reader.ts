@@ -1,4 +1,4 @@
-import type { BootstrapStretch } from "../../group/mod.ts";
+import type { Stretch } from "../../group/mod.ts";
 import { joinBytes } from "../../stream/mod.ts";
 
 /** How many messages to split off between two chances to yield to the event loop. */
@@ -32,7 +32,7 @@ export class MessageReader {
   }
 
   /** Adds the next chunk of the stream in steps, because it can have 250,000 messages. */
-  *add({ bytes, ends }: Pick<BootstrapStretch, "bytes" | "ends">): Generator<void, void, void> {
+  *add({ bytes, ends }: Pick<Stretch, "bytes" | "ends">): Generator<void, void, void> {
     let from = 0;
     for (const end of ends) {
       const message = this.#complete(bytes.subarray(from, end - this.#commaBytes));

@@ -313,8 +313,8 @@ Deno.test("a fork that was made and not linked is there for whatever asks first"
     create: async ({ put }) => assert.equal(said(await put(FORK)), "stream_exists"),
     fork: async ({ put }) => assert.equal(said(await put(FORK, SOURCE)), "existed"),
     "fork of it": async ({ put }) => assert.equal(said(await put(CHILD, FORK)), "created"),
-    bootstrap: async ({ clock, streams }) => {
-      const begun = await clock.until(streams.bootstrap(request));
+    beginRangeRead: async ({ clock, streams }) => {
+      const begun = await clock.until(streams.beginRangeRead(request));
       assert.ok("end" in begun, JSON.stringify(begun));
       begun.end();
     },

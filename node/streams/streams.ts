@@ -1,13 +1,13 @@
 import {
-  type BootstrapBroken,
-  type BootstrapRequest,
-  type BootstrapResult,
-  type BootstrapStart,
-  type BootstrapStretch,
   type CommandResult,
   type PublishedSnapshot,
+  type RangeReadBroken,
+  type RangeReadRequest,
+  type RangeReadResult,
+  type RangeReadStart,
   type ReadRequest,
   type ReadResult,
+  type Stretch,
   type Unavailable,
   unknownAsNoLeader,
 } from "../../group/mod.ts";
@@ -210,9 +210,9 @@ export class Streams {
     return this.#followRead(result, request);
   }
 
-  /** Begins a bootstrap: a read of a stream's snapshot and messages. The caller must end it. */
-  bootstrap(request: BootstrapRequest): Promise<Bootstrap | BootstrapRefusal> {
-    return Bootstrap.begin(this.#access, this.#clock, request);
+  /** Begins a range read. The caller must end it. */
+  beginRangeRead(request: RangeReadRequest): Promise<RangeRead | RangeReadRefusal> {
+    return RangeRead.begin(this.#access, this.#clock, request);
   }
 
   /**
@@ -301,43 +301,43 @@ function isBucketMissing(result: CommandResult): boolean {
   return "refused" in result && result.refused === "bucket_not_found";
 }
 
-/** The reason why a bootstrap can't begin. */
-export type BootstrapRefusal = Exclude<
-  BootstrapResult,
+/** The reason why a range read can't begin. */
+export type RangeReadRefusal = Exclude<
+  RangeReadResult,
   { bootstrap: unknown } | Moved
 >;
 
-/** A bootstrap in progress, in the group that has the stream. */
-export class Bootstrap {
+/** A range read in progress, in the group that has the stream. */
+export class RangeRead {
   readonly #access: GroupAccess;
   readonly #group: number;
-  readonly #start: BootstrapStart;
+  readonly #start: RangeReadStart;
 
-  private constructor(access: GroupAccess, group: number, start: BootstrapStart) {
+  private constructor(access: GroupAccess, group: number, start: RangeReadStart) {
     this.#access = access;
     this.#group = group;
     this.#start = start;
   }
 
-  /** Begins a bootstrap in the path's home group, or in the group of the fork at the path. */
+  /** Begins a range read in the path's home group, or in the group of the fork at the path. */
   static async begin(
     access: GroupAccess,
     clock: Clock,
-    request: BootstrapRequest,
-  ): Promise<Bootstrap | BootstrapRefusal> {
+    request: RangeReadRequest,
+  ): Promise<RangeRead | RangeReadRefusal> {
     const home = groupOf(request.key, access.groupCount);
     const there = await access.ask(home, "begin_bootstrap", request);
-    if ("bootstrap" in there) return new Bootstrap(access, home, there.bootstrap);
+    if ("bootstrap" in there) return new RangeRead(access, home, there.bootstrap);
     if (!("ok" in there)) return there;
     const link = await completeLink(access, clock, request.key, there);
     if ("unavailable" in link) return link;
     if (!link.linked) return NOT_FOUND;
     const moved = await access.ask(link.target, "begin_bootstrap", request);
-    if ("bootstrap" in moved) return new Bootstrap(access, link.target, moved.bootstrap);
+    if ("bootstrap" in moved) return new RangeRead(access, link.target, moved.bootstrap);
     return "ok" in moved ? NOT_FOUND : moved;
   }
 
-  /** The stream when the bootstrap began. Its messages follow, from `earliest` to `tail`. */
+  /** The stream when the range read began. Its messages follow, from `earliest` to `tail`. */
   get facts(): StreamFacts {
     return this.#start.facts;
   }
@@ -348,7 +348,7 @@ export class Bootstrap {
   }
 
   /** Returns the next messages. Await the result before calling this again. */
-  next(): MaybePromise<BootstrapStretch | BootstrapBroken | Unavailable> {
+  next(): MaybePromise<Stretch | RangeReadBroken | Unavailable> {
     return this.#ask("next_stretch");
   }
 
@@ -366,7 +366,7 @@ export class Bootstrap {
     void this.#ask("renew_bootstrap");
   }
 
-  /** Ends the bootstrap. Can be called more than once. */
+  /** Ends the range read. Can be called more than once. */
   end(): void {
     void this.#ask("end_bootstrap");
   }

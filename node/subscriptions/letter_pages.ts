@@ -39,7 +39,7 @@ const INCARNATION = /^[ -~]{0,256}$/;
 export interface LetterAccess {
   readonly access: GroupAccess;
   readonly clock: Clock;
-  readonly streams: Pick<Streams, "read" | "findGroup" | "bootstrap">;
+  readonly streams: Pick<Streams, "read" | "findGroup" | "beginRangeRead">;
   readonly subscriptions: Pick<Subscriptions, "find">;
 }
 

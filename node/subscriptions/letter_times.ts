@@ -4,25 +4,25 @@
  * @module
  */
 
-import type { BootstrapRequest } from "../../group/mod.ts";
+import type { RangeReadRequest } from "../../group/mod.ts";
 import type { Streams } from "../streams/streams.ts";
 
 /** Consecutive messages of a dead-letter stream. */
-export type LetterRange = Required<Omit<BootstrapRequest, "touch">>;
+export type LetterRange = Required<Omit<RangeReadRequest, "touch">>;
 
 /**
  * Returns the append time of each message in ms, or 0 if its release stored none. The list ends
  * early if the messages are deleted or become unavailable meanwhile.
  */
 export async function readTimes(
-  streams: Pick<Streams, "bootstrap">,
+  streams: Pick<Streams, "beginRangeRead">,
   range: LetterRange,
 ): Promise<number[]> {
-  const bootstrap = await streams.bootstrap({ ...range, touch: false }), found: number[] = [];
-  if (!("next" in bootstrap)) return found;
+  const read = await streams.beginRangeRead({ ...range, touch: false }), found: number[] = [];
+  if (!("next" in read)) return found;
   try {
     while (true) {
-      const stretch = await bootstrap.next();
+      const stretch = await read.next();
       if (!("ends" in stretch)) return found;
       const { ends, times, isLast } = stretch;
       let at = 0;
@@ -33,6 +33,6 @@ export async function readTimes(
       if (isLast) return found;
     }
   } finally {
-    bootstrap.end();
+    read.end();
   }
 }

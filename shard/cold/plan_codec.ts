@@ -17,7 +17,7 @@ import {
   uint,
 } from "../../stream/codec/fields.ts";
 import { type ColdPiece, type ColdRead, sliceOf, type TimeEnds } from "../../stream/mod.ts";
-import type { PlannedStretch } from "./bootstrap_reads.ts";
+import type { PlannedStretch } from "./stretch_reads.ts";
 
 const NOTHING = new Uint8Array(0);
 

@@ -93,7 +93,7 @@ export interface ColdReadsOptions {
 }
 
 /**
- * Fetches data from objects for reads, proofs, snapshots and bootstraps. Failures are returned as
+ * Fetches data from objects for reads, proofs, snapshots and range reads. Failures are returned as
  * results; only work in {@linkcode ColdReads.runLimited} can throw them.
  */
 export class ColdReads {

@@ -1,6 +1,6 @@
 import {
-  type BootstrapBroken,
   fitsRoom,
+  type RangeReadBroken,
   type ReadRequest,
   type ReadResult,
   sourceOfNode,
@@ -9,7 +9,7 @@ import {
 } from "../../group/mod.ts";
 import type { Clock, LogLine, Random } from "../../io/mod.ts";
 import { isSmallObject, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
-import type { BootstrapReads } from "../cold/bootstrap_reads.ts";
+import type { StretchReads } from "../cold/stretch_reads.ts";
 import type { ColdReads } from "../cold/reads.ts";
 import type { Peers } from "../rpc/peers.ts";
 import type { FieldsOf, QuestionName, ResultOf } from "../rpc/questions.ts";
@@ -36,10 +36,10 @@ const FIRST_BYTES = 128 << 10;
  * from their node.
  */
 const READS_WAITING_MAX = 8_192;
-/** The first id for remote bootstraps. It is above all ids of local ones. */
+/** The first id for remote range reads. It is above all ids of local ones. */
 const SESSION_MIN = 2 ** 40;
 /**
- * A bootstrap on another node is forgotten after this long without use, because that node has
+ * A range read on another node is forgotten after this long without use, because that node has
  * ended it by then.
  */
 const SESSION_MS_MAX = 120_000;
@@ -50,7 +50,7 @@ const OVERLOADED: Unavailable = { unavailable: "overloaded" };
  * Without a reply, the other node may have moved on to the stretch after the lost one. Callers repeat
  * a question that ends with `no_leader`, and would skip messages.
  */
-const STRETCH_LOST: BootstrapBroken = { broken: "the node that has the messages didn't reply" };
+const STRETCH_LOST: RangeReadBroken = { broken: "the node that has the messages didn't reply" };
 
 /** Options of {@linkcode RemoteGroups}. */
 export interface RemoteGroupsOptions {
@@ -67,11 +67,11 @@ export interface RemoteGroupsOptions {
 /** Readers for the objects of any group in a shared store. */
 export interface ObjectReads {
   readonly reads: Pick<ColdReads, "complete" | "fetchStored" | "recentFailure">;
-  readonly bootstraps: Pick<BootstrapReads, "complete">;
+  readonly stretches: Pick<StretchReads, "complete">;
 }
 
-/** A bootstrap on another node. */
-interface RemoteBootstrap {
+/** A range read on another node. */
+interface RemoteRangeRead {
   readonly node: number;
   readonly session: number;
   usedMs: number;
@@ -87,7 +87,7 @@ export class RemoteGroups {
   readonly #watches: RemoteWatches;
   readonly #reads = new SharedReads();
   readonly #readLimits = new Map<number, Semaphore>();
-  readonly #sessions = new Map<number, RemoteBootstrap>();
+  readonly #sessions = new Map<number, RemoteRangeRead>();
   readonly #closing = new AbortController();
   #nextSession = SESSION_MIN;
 
@@ -141,7 +141,7 @@ export class RemoteGroups {
     return this.#watches.unwatch(watcher);
   }
 
-  /** Whether a question's fields refer to a bootstrap that runs on another node. */
+  /** Whether a question's fields refer to a range read that runs on another node. */
   hasSession(fields: unknown): boolean {
     return ((fields as { readonly session?: number }).session ?? 0) >= SESSION_MIN;
   }
@@ -248,7 +248,7 @@ export class RemoteGroups {
     }
   }
 
-  /** Gives a bootstrap that began on another node a new id, which is unique on this node. */
+  /** Gives a range read that began on another node a new id, which is unique on this node. */
   #adopt<T>(node: number, result: T): T {
     const { bootstrap } = result as { readonly bootstrap?: { readonly session: number } };
     if (bootstrap === undefined) return result;
@@ -262,7 +262,7 @@ export class RemoteGroups {
     return { ...result, bootstrap: { ...bootstrap, session } };
   }
 
-  /** Continues a bootstrap on the node where it began. */
+  /** Continues a range read on the node where it began. */
   async #continue<Q extends QuestionName>(
     group: number,
     question: Q,
@@ -283,17 +283,17 @@ export class RemoteGroups {
 
   async #nextStretch(
     group: number,
-    { node, session }: RemoteBootstrap,
+    { node, session }: RemoteRangeRead,
   ): Promise<ResultOf<"next_stretch"> | Unavailable> {
     const objects = this.#options.objects?.();
-    // Each chunk of a bootstrap can only be requested once. So if this node may be unable to read
+    // Each stretch can only be requested once. So if this node may be unable to read
     // the objects, ask the other node for the bytes instead of a plan.
     if (objects === undefined || objects.reads.recentFailure !== undefined) {
       return await this.replicas.ask(node, group, "next_stretch", { session }) ?? STRETCH_LOST;
     }
     const planned = await this.replicas.ask(node, group, "plan_stretch", { session }) ??
       STRETCH_LOST;
-    return "plan" in planned ? await objects.bootstraps.complete(group, planned) : planned;
+    return "plan" in planned ? await objects.stretches.complete(group, planned) : planned;
   }
 }
 

@@ -63,9 +63,9 @@ export class NodeGroups implements ServedGroups {
     ownerOf: (group: number) => Mailbox | undefined,
     others?: Omit<RemoteGroupsOptions, "own" | "objects">,
   ) {
-    const { groupCount, cold, bootstraps, fitness } = running.shard;
+    const { groupCount, cold, stretches, fitness } = running.shard;
     const isShared = cold !== undefined && cold.own === undefined;
-    const reads = isShared ? { reads: cold.reads, bootstraps } : undefined;
+    const reads = isShared ? { reads: cold.reads, stretches } : undefined;
     const objects = () => fitness.has(FITNESS.coldStore) ? undefined : reads;
     this.groupCount = groupCount;
     this.#running = running;

@@ -1,13 +1,13 @@
 import {
-  type BootstrapBroken,
-  type BootstrapRequest,
-  type BootstrapResult,
-  type BootstrapStretch,
   headOf,
   joinSlices,
   type MaybePromise,
+  type RangeReadBroken,
+  type RangeReadRequest,
+  type RangeReadResult,
   type ReadRequest,
   type ReadResult,
+  type Stretch,
 } from "../../group/mod.ts";
 import {
   byteString,
@@ -20,7 +20,7 @@ import {
   uint,
 } from "../../stream/codec/fields.ts";
 import { type ReadFrom, type ReadPlan, sliceOf } from "../../stream/mod.ts";
-import type { PlannedStretch } from "../cold/bootstrap_reads.ts";
+import type { PlannedStretch } from "../cold/stretch_reads.ts";
 import {
   bytesOfNumbers,
   coldReadField,
@@ -105,7 +105,7 @@ type SentPlan =
   & { readonly bytes: Uint8Array; readonly cold?: SentColdRead }
   & Omit<ReadPlan, "slices" | "cold">;
 
-/** Reads and bootstraps. Any replica can serve them: if this node has none, another node is asked. */
+/** Reads and range reads. Any replica can serve them, so a node without one asks another. */
 export const READ_QUESTIONS = {
   /** Reads one stream for another node. */
   read: {
@@ -136,7 +136,7 @@ export const READ_QUESTIONS = {
       return shard.read(group, { ...request, maxBytes });
     },
   } satisfies Question<ReadRequest, ReadResult>,
-  /** Begins a bootstrap. The caller must end it. */
+  /** Begins a range read. The caller must end it. */
   begin_bootstrap: toAnyReplica(
     {
       key,
@@ -155,9 +155,10 @@ export const READ_QUESTIONS = {
       refused,
       moved,
     ),
-    (group, request: BootstrapRequest): MaybePromise<BootstrapResult> => group.bootstrap(request),
+    (group, request: RangeReadRequest): MaybePromise<RangeReadResult> =>
+      group.beginRangeRead(request),
   ),
-  /** The next part of a bootstrap. Wait for it before you ask again. */
+  /** The next stretch of a range read. Wait for it before you ask again. */
   next_stretch: {
     by: "replica",
     sent: {
@@ -166,13 +167,13 @@ export const READ_QUESTIONS = {
         record({ bytes: byteString, ends: byteString, times: byteString, isLast: flag }),
         record({ broken: text }),
       ),
-      pack(result: BootstrapStretch | BootstrapBroken): unknown {
+      pack(result: Stretch | RangeReadBroken): unknown {
         if (!("ends" in result)) return result;
         const { ends, times } = result;
         return { ...result, ends: bytesOfNumbers(ends), times: packTimes(times) };
       },
-      unpack(sent: unknown): BootstrapStretch | BootstrapBroken {
-        const result = sent as BootstrapBroken | {
+      unpack(sent: unknown): Stretch | RangeReadBroken {
+        const result = sent as RangeReadBroken | {
           ends: Uint8Array;
           times: Uint8Array;
           bytes: Uint8Array;
@@ -183,31 +184,31 @@ export const READ_QUESTIONS = {
         return { ...result, ends: numbersIn(ends), times: unpackTimes(times) };
       },
     },
-    handle: ({ shard }, group, { session }) => shard.bootstraps.next(shard.group(group), session),
-  } satisfies Question<{ session: number }, BootstrapStretch | BootstrapBroken>,
-  /** Where the next part of a bootstrap is stored, for a node that reads the objects itself. */
+    handle: ({ shard }, group, { session }) => shard.stretches.next(shard.group(group), session),
+  } satisfies Question<{ session: number }, Stretch | RangeReadBroken>,
+  /** Where the next stretch of a range read is stored, for a node that reads the objects itself. */
   plan_stretch: {
     by: "replica",
     sent: {
       fields: record({ session: uint }),
       result: either(stretchField, record({ broken: text })),
-      pack: (result: PlannedStretch | BootstrapBroken): unknown =>
+      pack: (result: PlannedStretch | RangeReadBroken): unknown =>
         "broken" in result ? result : packStretch(result),
-      unpack: (sent: unknown): PlannedStretch | BootstrapBroken =>
-        "broken" in (sent as object) ? sent as BootstrapBroken : unpackStretch(sent as SentStretch),
+      unpack: (sent: unknown): PlannedStretch | RangeReadBroken =>
+        "broken" in (sent as object) ? sent as RangeReadBroken : unpackStretch(sent as SentStretch),
     },
-    handle: ({ shard }, group, { session }) => shard.bootstraps.plan(shard.group(group), session),
-  } satisfies Question<{ session: number }, PlannedStretch | BootstrapBroken>,
-  /** Tells the replica that the client is still reading, so that the bootstrap doesn't time out. */
+    handle: ({ shard }, group, { session }) => shard.stretches.plan(shard.group(group), session),
+  } satisfies Question<{ session: number }, PlannedStretch | RangeReadBroken>,
+  /** Tells the replica that the client is still reading, so that the range read goes on. */
   renew_bootstrap: toAnyReplica(
     { session: uint },
     nothing,
-    ({ bootstraps }, { session }, shard) => bootstraps.renew(session, shard.nowMs),
+    ({ rangeReads }, { session }, shard) => rangeReads.renew(session, shard.nowMs),
   ),
-  /** Ends a bootstrap, so that the group no longer keeps data for it. */
+  /** Ends a range read, so that the group no longer keeps data for it. */
   end_bootstrap: toAnyReplica(
     { session: uint },
     nothing,
-    ({ bootstraps }, { session }) => bootstraps.end(session),
+    ({ rangeReads }, { session }) => rangeReads.end(session),
   ),
 } as const;

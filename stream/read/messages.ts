@@ -1,5 +1,5 @@
 /**
- * Plans reads that need the ends of messages, for bootstraps. Changes nothing.
+ * Plans reads that need the ends of messages, for range reads. Changes nothing.
  *
  * @module
  */

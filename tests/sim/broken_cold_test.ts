@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Group } from "../../group/mod.ts";
-import { Bootstrap } from "../../node/streams/streams.ts";
+import { RangeRead } from "../../node/streams/streams.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import type { ByteParts, ColdStore } from "../../storage/cold/mod.ts";
 import type { ColdPiece, GroupState } from "../../stream/mod.ts";
@@ -170,12 +170,12 @@ Deno.test("the checkers find a node that acknowledges a snapshot without publish
   assert.match(await noticed({ plan: publishing, onUp }), /^snapshots: .* was found, after/);
 });
 
-Deno.test("the checkers find a bootstrap that returns two messages as one", async () => {
+Deno.test("the checkers find a range read that returns two messages as one", async () => {
   const onUp = ({ streams }: ShardRuntime) => {
-    const bootstrap = streams.bootstrap.bind(streams);
-    streams.bootstrap = async (request) => {
-      const begun = await bootstrap(request);
-      if (!(begun instanceof Bootstrap)) return begun;
+    const begin = streams.beginRangeRead.bind(streams);
+    streams.beginRangeRead = async (request) => {
+      const begun = await begin(request);
+      if (!(begun instanceof RangeRead)) return begun;
       const next = begun.next.bind(begun);
       begun.next = async () => {
         const stretch = await next();

@@ -2,7 +2,7 @@ import { isSuperseded, joinSlices } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import { StreamSnapshots } from "../../node/streams/stream_snapshots.ts";
-import { Bootstrap } from "../../node/streams/streams.ts";
+import { RangeRead } from "../../node/streams/streams.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { type AppendStream, SINCE, sliceOf } from "../../stream/mod.ts";
 import { LossyAccess } from "../fixtures/access.ts";
@@ -20,24 +20,24 @@ const SNAPSHOT_READ_BYTES = 4_000;
 const FORKS_MAX = 3;
 /** How many snapshots take the path of large ones, which would make a seed slow. */
 const STAGED_CHANCE = 1 / 3;
-/** Maximum pause between two parts of a bootstrap. */
-const BOOTSTRAP_PAUSE_MS_MAX = 300;
+/** Maximum pause between two parts of a range read. */
+const RANGE_READ_PAUSE_MS_MAX = 300;
 /** Time until a cluster must respond after its last fault. */
 const HEALED_MS = 20_000;
 const HEALED_LOOK_MS = 100;
 
 /** How often a publisher does each of these, in relation to the others. */
-const HABITS = { append: 10, publish: 3, snapshot: 3, read: 5, bootstrap: 2, fork: 2, forget: 1 };
+const HABITS = { append: 10, publish: 3, snapshot: 3, read: 5, range: 2, fork: 2, forget: 1 };
 type Habit = keyof typeof HABITS;
 const DRAWN = Object.entries(HABITS).flatMap(([habit, share]) => Array(share).fill(habit as Habit));
 
-/** The only writer of a stream. It also publishes snapshots, creates forks and reads bootstraps. */
+/** The only writer of a stream. It also publishes snapshots, forks, and makes range reads. */
 export class Publisher {
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #name: string;
   readonly #published: Published;
-  readonly #bootstraps = new Set<Promise<void>>();
+  readonly #rangeReads = new Set<Promise<void>>();
   #made = false;
   #seq = 0;
   #forks = 0;
@@ -58,7 +58,7 @@ export class Publisher {
       await this.#do(this.#made ? oneOf(this.#random, DRAWN) : "append", oneOf(this.#random, up));
       if (this.#failure !== undefined) throw this.#failure;
     }
-    await Promise.all(this.#bootstraps);
+    await Promise.all(this.#rangeReads);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
@@ -72,7 +72,7 @@ export class Publisher {
     for (const fork of published.forks) {
       await this.#insist(fork.key, () => this.#read(node, fork.key, fork.from, fork.to));
     }
-    await this.#insist("a bootstrap", () => this.#bootstrap(node, 0));
+    await this.#insist("a range read", () => this.#readRange(node, 0));
   }
 
   async #insist(what: string, work: () => Promise<boolean>): Promise<void> {
@@ -100,12 +100,12 @@ export class Publisher {
         const from = oneOf(this.#random, published.ends);
         return void await this.#read(node, published.key, from, Infinity);
       }
-      case "bootstrap": {
-        const pauseMs = this.#random.next() * BOOTSTRAP_PAUSE_MS_MAX;
-        const life: Promise<void> = this.#bootstrap(node, pauseMs)
+      case "range": {
+        const pauseMs = this.#random.next() * RANGE_READ_PAUSE_MS_MAX;
+        const life: Promise<void> = this.#readRange(node, pauseMs)
           .then(() => {}, (error) => void (this.#failure ??= error))
-          .finally(() => this.#bootstraps.delete(life));
-        this.#bootstraps.add(life);
+          .finally(() => this.#rangeReads.delete(life));
+        this.#rangeReads.add(life);
         return;
       }
       case "fork":
@@ -233,16 +233,16 @@ export class Publisher {
   }
 
   /** Reads a snapshot and the messages after it. Returns whether that has worked. */
-  async #bootstrap(node: SimNode, pauseMs: number): Promise<boolean> {
+  async #readRange(node: SimNode, pauseMs: number): Promise<boolean> {
     const published = this.#published;
     const { key, offset: sinceOffset, tail: sinceTail } = published;
     const beganMs = this.#world.clock.monotonicMs();
     const { lives } = node;
-    const begun = await node.call(({ streams }) => streams.bootstrap({ key, touch: false }));
-    if (!(begun instanceof Bootstrap)) return false;
+    const begun = await node.call(({ streams }) => streams.beginRangeRead({ key, touch: false }));
+    if (!(begun instanceof RangeRead)) return false;
     try {
       const { snapshot, facts } = begun;
-      this.#say("begins a bootstrap", { facts, snapshot });
+      this.#say("begins a range read", { facts, snapshot });
       published.found(snapshot?.offset, sinceOffset);
       published.reaches(facts.tail, sinceTail);
       if (snapshot !== undefined && snapshot.object.length > 0) {
@@ -255,14 +255,14 @@ export class Publisher {
       const ends: number[] = [];
       while (at < facts.tail) {
         await pause(this.#world, pauseMs);
-        // A bootstrap ends with its process.
+        // A range read ends with its process.
         if (node.lives !== lives) return false;
         const stretch = await node.call(() => begun.next());
         if (!("bytes" in stretch)) return this.#excuse(node, stretch, beganMs);
         published.read(at, stretch.bytes);
         for (const end of stretch.ends) ends.push(at + end);
         at += stretch.bytes.length;
-        if (stretch.isLast !== at >= facts.tail) throw this.#wrong(`a bootstrap ends at ${at}`);
+        if (stretch.isLast !== at >= facts.tail) throw this.#wrong(`a range read ends at ${at}`);
       }
       published.readEnds(facts.earliest, ends);
       return true;

@@ -215,9 +215,9 @@ Deno.test("a node without the group gets older data from the store in common", a
     );
     return "plan" in found ? found.plan.next - found.plan.from : found;
   };
-  const bootstrap = () =>
+  const readRange = () =>
     stage.do(node, async ({ streams }) => {
-      const begun = await streams.bootstrap({ key: "demo/a", touch: false });
+      const begun = await streams.beginRangeRead({ key: "demo/a", touch: false });
       assert.ok("next" in begun);
       const found: string[] = [];
       for (let isLast = false; !isLast;) {
@@ -234,7 +234,7 @@ Deno.test("a node without the group gets older data from the store in common", a
     for (const id of cutOff) bucket.faults.cutOff.add(id);
     assert.equal(await stage.text(node, "demo/a"), text, `without ${cutOff}`);
     assert.equal(await last(), 40_000);
-    assert.equal(await bootstrap(), text);
+    assert.equal(await readRange(), text);
     const since = { ms: middle.ms };
     const request = { key: "demo/a", from: "start", since, maxBytes: 1, touch: false } as const;
     const found = await stage.do(node, ({ streams }) => streams.read(request));
@@ -245,14 +245,14 @@ Deno.test("a node without the group gets older data from the store in common", a
 });
 
 for (const [where, cold] of [["memory", undefined], ["a store in common", EAGER]] as const) {
-  Deno.test(`a bootstrap from ${where} skips no messages if another node's reply is lost`, async () => {
+  Deno.test(`a range read from ${where} skips no messages if another node's reply is lost`, async () => {
     const stage = await given(1, { cold });
     const node = stage.node(5);
     await stage.create(node, "demo/a");
     await stage.append(node, "demo/a", "first".padEnd(300_000));
     const begun = await stage.do(
       node,
-      ({ streams }) => streams.bootstrap({ key: "demo/a", touch: false }),
+      ({ streams }) => streams.beginRangeRead({ key: "demo/a", touch: false }),
     );
     assert.ok("next" in begun);
     for (const id of [1, 2, 3]) stage.network.cut(id, 5, { oneWay: true });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { CROWD_SESSIONS } from "../../group/bootstraps.ts";
-import { type BootstrapStretch, type Group, SMALL_READ_BYTES } from "../../group/mod.ts";
+import { CROWD_SESSIONS } from "../../group/range_reads.ts";
+import { type Group, SMALL_READ_BYTES, type Stretch } from "../../group/mod.ts";
 import { objectKey } from "../../storage/cold/mod.ts";
 import { accessTo } from "../../tests/fixtures/access.ts";
 import { flush, SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
@@ -11,8 +11,8 @@ import { type GivenNode, GivenShards } from "../../tests/fixtures/shards.ts";
 
 const KEY = "demo/a";
 
-/** Everything that a bootstrap returns, message by message, or why it has ended. */
-async function bootstrapped(stage: GivenShards, node: GivenNode): Promise<string[] | string> {
+/** Everything that a range read returns, message by message, or why it has ended. */
+async function readRange(stage: GivenShards, node: GivenNode): Promise<string[] | string> {
   const { shard } = node.open;
   const request = { key: KEY, incarnation: undefined, touch: false };
   const begun = await stage.clock.until(
@@ -26,7 +26,7 @@ async function bootstrapped(stage: GivenShards, node: GivenNode): Promise<string
       Promise.resolve(accessTo(shard).ask(0, "next_stretch", { session })),
     );
     if ("broken" in next) return next.broken;
-    const { bytes, ends, isLast } = next as BootstrapStretch;
+    const { bytes, ends, isLast } = next as Stretch;
     let at = 0;
     for (const end of ends) {
       messages.push(textOf(bytes.subarray(at, end)));
@@ -36,7 +36,7 @@ async function bootstrapped(stage: GivenShards, node: GivenNode): Promise<string
   }
 }
 
-Deno.test("a bootstrap has a node's missing copy repaired, and breaks off where it can't be", async () => {
+Deno.test("a range read has a node's missing copy repaired, and breaks off where it can't be", async () => {
   const stage = new GivenShards([1, 2, 3]);
   for (const id of stage.nodeIds) await stage.start(id);
   await stage.elected();
@@ -55,13 +55,13 @@ Deno.test("a bootstrap has a node's missing copy repaired, and breaks off where 
   // A follower couldn't begin without the others.
   const node = stage.leader;
   await node.store.delete(key);
-  assert.deepEqual(await bootstrapped(stage, node), ["one", "two", "three"]);
+  assert.deepEqual(await readRange(stage, node), ["one", "two", "three"]);
   assert.ok(await node.store.stat(key) !== undefined);
   assert.ok(node.lines.some((line) => line.includes("a copy from another node")));
   stage.cut = () => true;
   await node.store.delete(key);
   node.open.tier?.reader.forget(stage.object(object.number));
-  assert.equal(await bootstrapped(stage, node), "cannot read the data that the bootstrap needs");
+  assert.equal(await readRange(stage, node), "cannot read the data that the bootstrap needs");
   stage.cut = () => false;
   await stage.stop();
 });
@@ -138,7 +138,7 @@ Deno.test("a stretch waits for its turn among cold reads, and is planned anew th
   all.open.abandon();
 });
 
-Deno.test("bootstraps whose clients take nothing leave all room to reads", async () => {
+Deno.test("range reads whose clients take nothing leave all room to reads", async () => {
   const all = await given();
   for (let n = 0; n < 300; n++) {
     const found = await all.clock.until(all.next(await all.begin("demo/large")));
@@ -152,7 +152,7 @@ Deno.test("bootstraps whose clients take nothing leave all room to reads", async
   all.open.abandon();
 });
 
-Deno.test("a bootstrap breaks off where the store keeps silent for 20 s, and when the shard stops", async () => {
+Deno.test("a range read breaks off where the store keeps silent for 20 s, and when the shard stops", async () => {
   const all = await given();
   all.store.hold("get");
   const beganMs = all.clock.monotonicMs();

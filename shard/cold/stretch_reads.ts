@@ -1,8 +1,8 @@
 import type {
-  BootstrapBroken,
-  BootstrapStretch,
   Group,
   MaybePromise,
+  RangeReadBroken,
+  Stretch,
   StretchPlan,
 } from "../../group/mod.ts";
 import { type Clock, inParallel, type LogLine, pause } from "../../io/mod.ts";
@@ -18,15 +18,15 @@ import {
 import type { Semaphore } from "../semaphore.ts";
 import type { ColdReads } from "./reads.ts";
 
-/** How many pieces of one stretch (a chunk of a bootstrap's messages) are fetched at once. */
+/** How many pieces of one stretch are fetched at once. */
 const PIECES_AT_ONCE = 8;
 /** Delays between retries while the store is unavailable. */
 const PAUSES_MS = [100, 400];
 
-type AbortableBootstrap = Pick<StretchPlan["session"], "broken" | "abort">;
+type AbortableRangeRead = Pick<StretchPlan["session"], "broken" | "abort">;
 
 /**
- * The plan for one chunk (a "stretch") of a bootstrap's messages. One node can make the plan, and
+ * The plan for one stretch. One node can make the plan, and
  * another node can read the data.
  */
 export interface PlannedStretch {
@@ -34,9 +34,9 @@ export interface PlannedStretch {
   readonly isLast: boolean;
 }
 
-/** A chunk of a bootstrap whose hot data is in `bytes`, but whose cold data isn't fetched yet. */
+/** A stretch whose hot data is in `bytes`, but whose cold data isn't fetched yet. */
 interface PartialStretch extends PlannedStretch {
-  readonly session: AbortableBootstrap;
+  readonly session: AbortableRangeRead;
   readonly bytes: Uint8Array;
   /**
    * For each piece of the plan: where its messages end, and when they were appended. For a cold
@@ -45,8 +45,8 @@ interface PartialStretch extends PlannedStretch {
   readonly rows: Pick<HotMessages, "ends" | "times">[];
 }
 
-/** Reads the chunks ("stretches") of bootstraps from memory and from objects. */
-export class BootstrapReads {
+/** Reads the stretches of range reads from memory and from objects. */
+export class StretchReads {
   readonly #reads: ColdReads | undefined;
   readonly #clock: Clock;
   readonly #log: LogLine;
@@ -59,10 +59,10 @@ export class BootstrapReads {
   }
 
   /**
-   * Returns the next stretch of a bootstrap in a new buffer. Each stretch counts as one cold read,
+   * Returns the next stretch of a range read in a new buffer. Each stretch counts as one cold read,
    * which ends when the data is fetched, however long the client takes to receive it.
    */
-  next(group: Group, id: number): MaybePromise<BootstrapStretch | BootstrapBroken> {
+  next(group: Group, id: number): MaybePromise<Stretch | RangeReadBroken> {
     let coldBytes = 0;
     let waits = false;
     let acquired: Semaphore | undefined;
@@ -85,17 +85,17 @@ export class BootstrapReads {
     });
   }
 
-  /** Plans a bootstrap's next chunk for another node, which then reads the objects itself. */
-  plan(group: Group, id: number): PlannedStretch | BootstrapBroken {
+  /** Plans a range read's next stretch for another node, which then reads the objects itself. */
+  plan(group: Group, id: number): PlannedStretch | RangeReadBroken {
     return this.#nextStretch(group, id);
   }
 
-  /** Reads the data of a bootstrap's chunk whose plan came from another node. */
+  /** Reads the data of a range read's stretch whose plan came from another node. */
   complete(
     group: number,
     { plan, isLast }: PlannedStretch,
-  ): MaybePromise<BootstrapStretch | BootstrapBroken> {
-    const session: AbortableBootstrap = {
+  ): MaybePromise<Stretch | RangeReadBroken> {
+    const session: AbortableRangeRead = {
       broken: undefined,
       abort(reason) {
         this.broken ??= reason;
@@ -109,16 +109,16 @@ export class BootstrapReads {
   }
 
   #nextStretch(group: Group, id: number, admits?: (plan: MessagePlan) => boolean) {
-    return group.bootstraps.next(id, group.state, this.#clock.monotonicMs(), admits);
+    return group.rangeReads.next(id, group.state, this.#clock.monotonicMs(), admits);
   }
 
   async #complete(
     group: number,
-    session: AbortableBootstrap,
+    session: AbortableRangeRead,
     coldBytes: number,
     acquired: Semaphore | undefined,
-    begin: () => PartialStretch | BootstrapBroken,
-  ): Promise<BootstrapStretch | BootstrapBroken> {
+    begin: () => PartialStretch | RangeReadBroken,
+  ): Promise<Stretch | RangeReadBroken> {
     const reads = this.#reads;
     if (reads === undefined) throw new Error("invariant: cold objects have a store");
     const found = await reads.runLimited(coldBytes, acquired, async (signal) => {
@@ -154,7 +154,7 @@ export class BootstrapReads {
 
   /** Retries a read while the store is unavailable. */
   async #retry<T>(
-    session: AbortableBootstrap,
+    session: AbortableRangeRead,
     signal: AbortSignal,
     read: () => Promise<T>,
   ): Promise<T> {
@@ -189,7 +189,7 @@ async function fetchPiece(
 }
 
 /** Copies the hot data, because the plan is only valid until the next entry is applied. */
-function begin(next: PlannedStretch & { readonly session: AbortableBootstrap }): PartialStretch {
+function begin(next: PlannedStretch & { readonly session: AbortableRangeRead }): PartialStretch {
   const { plan } = next;
   const bytes = new Uint8Array(plan.to - plan.from);
   const rows: PartialStretch["rows"] = [];
@@ -205,10 +205,10 @@ function begin(next: PlannedStretch & { readonly session: AbortableBootstrap }):
   return { ...next, bytes, rows };
 }
 
-/** Assembles a finished chunk of a bootstrap. Message ends count from the chunk's start. */
+/** Assembles a finished stretch. Message ends count from the stretch's start. */
 function stretchOf(
   { plan: { pieces, from }, bytes, rows, isLast }: PartialStretch,
-): BootstrapStretch {
+): Stretch {
   const all = new Uint32Array(rows.reduce((sum, { ends }) => sum + ends.length, 0));
   const times: number[] = [];
   let at = 0;

@@ -1,6 +1,6 @@
-import { type BootstrapStretch, STRETCH_BYTES } from "../../group/mod.ts";
+import { type Stretch, STRETCH_BYTES } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import type { Bootstrap } from "../../node/streams/streams.ts";
+import type { RangeRead } from "../../node/streams/streams.ts";
 import type { SharedContext } from "../context.ts";
 import { type HeaderMap, type Reply, respond } from "../reply.ts";
 import { COMPRESSED_BYTES_MIN, markGzip } from "../transport/compress.ts";
@@ -22,7 +22,7 @@ const LINE_BREAK_BYTES = 2;
 const PART_COST = 1024;
 /** The size of chunks while memory is ample. */
 const AMPLE_CHUNK_BYTES = 256 * 1024;
-/** How often to tell the stream's group that the client is still reading the bootstrap response. */
+/** How often to tell the stream's group that the client is still reading. */
 const KEEP_ALIVE_MS = 10_000;
 
 /** The part of a bootstrap's response before the messages. */
@@ -35,14 +35,14 @@ export interface SnapshotPart {
 }
 
 /**
- * Produces the multipart body of a bootstrap, and counts what that holds: a piece of the snapshot, or
- * up to two stretches of messages and a chunk. After a failure, the body lacks the last boundary, so
- * clients notice that it is incomplete.
+ * Produces the multipart body of a range read, and counts what that holds: a piece of the snapshot,
+ * or up to two stretches of messages and a chunk. After a failure, the body lacks the last
+ * boundary, so clients notice that it is incomplete.
  */
-export class BootstrapChunks {
+export class MultipartChunks {
   readonly #clock: Clock;
   readonly #outgoing: Outgoing;
-  readonly #bootstrap: Bootstrap;
+  readonly #read: RangeRead;
   readonly #parts: MultipartMessages;
   readonly #snapshot: SnapshotPart | undefined;
   /** Counts the stretch that is being sent, and its chunk. */
@@ -51,7 +51,7 @@ export class BootstrapChunks {
   readonly #fetched: Holding;
   /** The bytes of messages after the stretch that is being sent. */
   #bytesLeft: number;
-  #ahead: Promise<Awaited<ReturnType<Bootstrap["next"]>>> | undefined;
+  #ahead: Promise<Awaited<ReturnType<RangeRead["next"]>>> | undefined;
   /** The memory of the stretch that is being sent. */
   #stretchBytes = 0;
   #hasBegun = false;
@@ -60,14 +60,14 @@ export class BootstrapChunks {
   /** @param snapshot undefined if the body only has messages */
   constructor(
     { clock, outgoing }: Pick<SharedContext, "clock" | "outgoing">,
-    bootstrap: Bootstrap,
+    read: RangeRead,
     parts: MultipartMessages,
     messageBytes: number,
     snapshot?: SnapshotPart,
   ) {
     this.#clock = clock;
     this.#outgoing = outgoing;
-    this.#bootstrap = bootstrap;
+    this.#read = read;
     this.#parts = parts;
     this.#snapshot = snapshot;
     this.#current = outgoing.holding();
@@ -76,7 +76,7 @@ export class BootstrapChunks {
     this.#renewedMs = clock.monotonicMs();
   }
 
-  /** Creates the response, whose body renews the bootstrap until it ends. Call this once. */
+  /** Creates the response, whose body renews the range read until it ends. Call this once. */
   async respond(headers: HeaderMap, acceptsGzip: boolean): Promise<Reply> {
     const pieces = this.#snapshot?.pieces;
     const isCompressed = pieces instanceof SnapshotSegments ||
@@ -104,7 +104,7 @@ export class BootstrapChunks {
   #body(next: () => Promise<Piece>): ReadableStream<Uint8Array> {
     // The cost of a chunk is only known once it is rendered.
     return this.#outgoing.stream(0, next, 0, {
-      // A slow client may not ask for a chunk before the group would give up on the bootstrap.
+      // A slow client may not ask for a chunk before the group would give up on the range read.
       onCheck: () => this.#renew(),
       onEnd: () => this.#end(),
     });
@@ -189,9 +189,9 @@ export class BootstrapChunks {
     this.#ahead.catch(() => {});
   }
 
-  async #fetch(): Promise<Awaited<ReturnType<Bootstrap["next"]>>> {
+  async #fetch(): Promise<Awaited<ReturnType<RangeRead["next"]>>> {
     const bytes = Math.min(STRETCH_BYTES, this.#bytesLeft);
-    const fetching = Promise.resolve(this.#bootstrap.next());
+    const fetching = Promise.resolve(this.#read.next());
     const next = await this.#outgoing.reserveDuring(bytes, fetching);
     if ("bytes" in next) this.#fetched.set(footprintOf(next));
     return next;
@@ -201,18 +201,18 @@ export class BootstrapChunks {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#renewedMs < KEEP_ALIVE_MS) return;
     this.#renewedMs = nowMs;
-    this.#bootstrap.renew();
+    this.#read.renew();
   }
 
   #end(): void {
     this.#snapshot?.pieces?.release();
     this.#current.release();
     this.#fetched.release();
-    this.#bootstrap.end();
+    this.#read.end();
   }
 }
 
 /** The memory of a stretch. For tiny messages, their ends take more than their bytes. */
-function footprintOf({ bytes, ends, times }: BootstrapStretch): number {
+function footprintOf({ bytes, ends, times }: Stretch): number {
   return bytes.length + ends.byteLength + times.length * Float64Array.BYTES_PER_ELEMENT;
 }

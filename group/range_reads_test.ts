@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { appendOf, createOf, openBucketOf, textOf } from "../tests/fixtures/commands.ts";
 import { type GivenGroup, givenGroup } from "../tests/fixtures/group.ts";
 import { type Command, copySlices, GAP_BYTES, GroupState, newSlab } from "../stream/mod.ts";
-import { CROWD_SESSIONS } from "./bootstraps.ts";
-import type { BootstrapBounds, BootstrapResult, BootstrapStart } from "./mod.ts";
+import { CROWD_SESSIONS } from "./range_reads.ts";
+import type { RangeReadBounds, RangeReadResult, RangeReadStart } from "./mod.ts";
 import { KeptBytes } from "./mod.ts";
 
 const KEY = "demo/a";
@@ -12,9 +12,9 @@ const KEY = "demo/a";
  */
 const WORDS_FOOTPRINT = 11 + 3 * 4 + 3 * 80;
 
-function given(bounds: Partial<BootstrapBounds> = {}, state?: GroupState) {
+function given(bounds: Partial<RangeReadBounds> = {}, state?: GroupState) {
   const { kept = new KeptBytes(), ageMsMax = 3_600_000 } = bounds;
-  const group = givenGroup({ bootstraps: { kept, ageMsMax }, state });
+  const group = givenGroup({ rangeReads: { kept, ageMsMax }, state });
   for (const command of [openBucketOf("demo"), createOf(KEY)]) done(group, command);
   for (const word of ["one", "two", "three"]) done(group, appendOf(KEY, word));
   return Object.assign(group, { kept });
@@ -32,23 +32,23 @@ function publish(given: GivenGroup, offset: number, number = offset): void {
   done(given, { type: "publish", key: KEY, offset, contentType, object, digest: `${offset}` });
 }
 
-function begin(given: GivenGroup, incarnation?: string): BootstrapStart {
+function begin(given: GivenGroup, incarnation?: string): RangeReadStart {
   const result = begun(given, incarnation);
   assert.ok("bootstrap" in result, JSON.stringify(result));
   return result.bootstrap;
 }
 
-function begun({ group }: GivenGroup, incarnation?: string): BootstrapResult {
-  const result = group.bootstrap({ key: KEY, incarnation, touch: true });
+function begun({ group }: GivenGroup, incarnation?: string): RangeReadResult {
+  const result = group.beginRangeRead({ key: KEY, incarnation, touch: true });
   assert.ok(!(result instanceof Promise));
   return result;
 }
 
 /** The remaining messages, separated by `|`, or why there are none. */
-function rest({ group, clock }: GivenGroup, { session }: BootstrapStart): string {
+function rest({ group, clock }: GivenGroup, { session }: RangeReadStart): string {
   let text = "";
   while (true) {
-    const next = group.bootstraps.next(session, group.state, clock.monotonicMs());
+    const next = group.rangeReads.next(session, group.state, clock.monotonicMs());
     if ("broken" in next) return next.broken;
     for (const piece of next.plan.pieces) {
       assert.ok("slices" in piece);
@@ -64,7 +64,7 @@ function rest({ group, clock }: GivenGroup, { session }: BootstrapStart): string
   }
 }
 
-Deno.test("bootstrap() begins at the snapshot and ends where the tail was", () => {
+Deno.test("beginRangeRead() begins at the snapshot and ends where the tail was", () => {
   const group = given();
   assert.deepEqual(begin(group).snapshot, undefined);
   publish(group, 3);
@@ -76,7 +76,7 @@ Deno.test("bootstrap() begins at the snapshot and ends where the tail was", () =
   assert.equal(rest(group, start), "two|three|");
 });
 
-Deno.test("bootstrap() refuses as a read does", () => {
+Deno.test("beginRangeRead() refuses as a read does", () => {
   const group = given();
   const result = begun(group, "another");
   assert.ok("refused" in result && result.refused === "incarnation_mismatch");
@@ -103,13 +103,13 @@ Deno.test("next() gives large streams in stretches, and parts of messages that a
   const long = "x".repeat(600_000);
   done(group, appendOf(KEY, long));
   const start = begin(group);
-  const { bootstraps, state } = group.group;
+  const { rangeReads, state } = group.group;
   const sizes: number[] = [];
-  let next = bootstraps.next(start.session, state, 0);
+  let next = rangeReads.next(start.session, state, 0);
   while ("plan" in next && !next.isLast) {
     sizes.push(next.plan.to - next.plan.from);
     publish(group, 600_011, 1);
-    next = bootstraps.next(start.session, state, 0);
+    next = rangeReads.next(start.session, state, 0);
   }
   assert.deepEqual(sizes, [262_144, 262_144]);
   assert.ok("plan" in next && next.plan.to === 600_011);
@@ -118,16 +118,16 @@ Deno.test("next() gives large streams in stretches, and parts of messages that a
 });
 
 Deno.test("next() gives short stretches while the shard serves a crowd", () => {
-  const group = given(), { bootstraps, state } = group.group;
+  const group = given(), { rangeReads, state } = group.group;
   done(group, appendOf(KEY, "x".repeat(1_000_000)));
   const [first, ...others] = Array.from({ length: CROWD_SESSIONS + 1 }, () => begin(group));
   const nextKib = () => {
-    const next = bootstraps.next(first?.session ?? 0, state, 0);
+    const next = rangeReads.next(first?.session ?? 0, state, 0);
     assert.ok("plan" in next);
     return (next.plan.to - next.plan.from) / 1024;
   };
   assert.equal(nextKib(), 64);
-  bootstraps.end(others[0]?.session ?? 0);
+  rangeReads.end(others[0]?.session ?? 0);
   assert.equal(nextKib(), 256);
 });
 
@@ -135,7 +135,7 @@ Deno.test("next() gives a stretch again that was not admitted, though it is trim
   const group = given();
   const start = begin(group);
   const refuse = () =>
-    group.group.bootstraps.next(start.session, group.group.state, 0, () => false);
+    group.group.rangeReads.next(start.session, group.group.state, 0, () => false);
   for (const offset of [3, 11]) {
     const next = refuse();
     assert.ok("plan" in next && next.plan.from === 0);
@@ -165,7 +165,7 @@ Deno.test("a publish that is refused, or repeated, leaves nothing kept", () => {
 });
 
 for (const type of ["promote", "trim"] as const) {
-  Deno.test(`a bootstrap keeps nothing for a pending snapshot, until a ${type} promotes it`, () => {
+  Deno.test(`a range read keeps nothing for a pending snapshot, until a ${type} promotes it`, () => {
     const group = given(), set = { id: "/all", version: 1, revision: 1, home: 0 };
     done(group, { type: "open_cursors", ...set, pattern: "**", past: 0, links: [] });
     done(group, { type: "retain", key: KEY, retention: { maxBytes: 8 } });
@@ -180,7 +180,7 @@ for (const type of ["promote", "trim"] as const) {
   });
 }
 
-Deno.test("the oldest bootstrap is broken off where all keep too much, and keeps nothing", () => {
+Deno.test("the oldest range read is broken off where all keep too much, and keeps nothing", () => {
   const kept = new KeptBytes(2 * WORDS_FOOTPRINT);
   const group = given({ kept });
   const through = begin(group);
@@ -191,7 +191,7 @@ Deno.test("the oldest bootstrap is broken off where all keep too much, and keeps
   assert.equal(kept.brokenOff, 1);
   assert.match(rest(group, oldest), /bootstrap needs was trimmed/);
   assert.equal(rest(group, second), "one|two|three|");
-  group.group.bootstraps.end(third.session);
+  group.group.rangeReads.end(third.session);
   assert.equal(kept.bytes, 0);
 });
 
@@ -209,8 +209,8 @@ Deno.test("next() ends where the stream was deleted or made anew", () => {
 Deno.test("next() goes on with another state where that has what it needs", async () => {
   const group = given();
   const [early, late] = [begin(group), begin(group)];
-  const { bootstraps } = group.group;
-  const take = () => bootstraps.next(late.session, group.group.state, 0);
+  const { rangeReads } = group.group;
+  const take = () => rangeReads.next(late.session, group.group.state, 0);
   take();
   publish(group, 6);
   const import_ = () =>
@@ -228,7 +228,7 @@ Deno.test("next() goes on with another state where that has what it needs", asyn
   assert.equal(rest(group, behind), "three|");
 });
 
-Deno.test("a bootstrap keeps what is trimmed by an offset behind a gap", async () => {
+Deno.test("a range read keeps what is trimmed by an offset behind a gap", async () => {
   const group = given();
   group.group.state = await GroupState.import(group.group.state.export(), {
     group: 0,
@@ -246,19 +246,19 @@ Deno.test("a bootstrap keeps what is trimmed by an offset behind a gap", async (
 Deno.test("tick() ends who is not heard of, and who takes too long", () => {
   const group = given({ ageMsMax: 100_000 });
   const [silent, slow] = [begin(group), begin(group)];
-  const { bootstraps } = group.group;
+  const { rangeReads } = group.group;
   const startMs = group.clock.monotonicMs();
-  bootstraps.tick(startMs + 59_999);
-  bootstraps.renew(slow.session, startMs + 59_999);
-  bootstraps.tick(startMs + 60_000);
+  rangeReads.tick(startMs + 59_999);
+  rangeReads.renew(slow.session, startMs + 59_999);
+  rangeReads.tick(startMs + 60_000);
   assert.match(rest(group, silent), /has ended/);
-  assert.deepEqual([...bootstraps.keys()], [KEY]);
-  bootstraps.tick(startMs + 100_000);
-  assert.deepEqual([...bootstraps.keys()], []);
+  assert.deepEqual([...rangeReads.keys()], [KEY]);
+  rangeReads.tick(startMs + 100_000);
+  assert.deepEqual([...rangeReads.keys()], []);
   assert.match(rest(group, slow), /took longer than --bootstrap-max-age/);
 });
 
-Deno.test("a bootstrap holds a TTL off, as a live reader does", async () => {
+Deno.test("a range read holds a TTL off, as a live reader does", async () => {
   const group = given();
   done(group, { type: "delete", key: KEY });
   done(group, createOf(KEY, { ttlSeconds: 1 }));
@@ -266,13 +266,13 @@ Deno.test("a bootstrap holds a TTL off, as a live reader does", async () => {
   await group.clock.run(500);
   group.group.tick();
   assert.deepEqual(group.group.deadlines.takeTouched(), [[KEY]]);
-  group.group.bootstraps.end(start.session);
+  group.group.rangeReads.end(start.session);
   await group.clock.run(500);
   group.group.tick();
   assert.deepEqual(group.group.deadlines.takeTouched(), []);
 });
 
-Deno.test("next() doesn't continue a bootstrap of an earlier process with another one", () => {
+Deno.test("next() doesn't continue a range read of an earlier process with another one", () => {
   const [before, after] = [1, 2].map((seed) => givenGroup({ seed }));
   assert.ok(before !== undefined && after !== undefined);
   for (const group of [before, after]) {

@@ -1,3 +1,11 @@
+/**
+ * A range read returns a stream's messages in stretches, even if they are trimmed meanwhile. The
+ * route `/bootstrap`, multipart reads, folds and dead letters use it. Its questions, their field
+ * `bootstrap`, its option, its metric and its messages are named after that route.
+ *
+ * @module
+ */
+
 import type { LogLine, Random } from "../io/mod.ts";
 import {
   type Command,
@@ -19,32 +27,29 @@ import {
 } from "../stream/mod.ts";
 import type { ReadResult } from "./results.ts";
 
+/** Maximum duration of a range read. Default of `--bootstrap-max-age`. */
+export const RANGE_READ_AGE_MS_MAX = 60 * 60 * 1000;
 /**
- * Maximum duration of a bootstrap, which is a read of a stream's StreamSnapshot and of all messages
- * after it. Default of `--bootstrap-max-age`.
- */
-export const BOOTSTRAP_AGE_MS_MAX = 60 * 60 * 1000;
-/**
- * A bootstrap that isn't used for this long has been abandoned. Its response renews it for as
+ * A range read that isn't used for this long has been abandoned. Its response renews it for as
  * long as the client is connected.
  */
 const IDLE_MS = 60_000;
 
 type TrimmingCommand = PublishSnapshot | StoreState | TrimStreams | CommandOf<"promote">;
 
-/** Limits of bootstraps: reads that return a StreamSnapshot and all messages after it. */
-export interface BootstrapBounds {
+/** Limits of range reads. */
+export interface RangeReadBounds {
   /**
-   * The memory budget for messages that were trimmed from their stream, but that a bootstrap
+   * The memory budget for messages that were trimmed from their stream, but that a range read
    * still has to return. All groups of a shard share it.
    */
   readonly kept: KeptBytes;
-  /** Maximum duration of a bootstrap, as set with `--bootstrap-max-age`. */
+  /** Maximum duration of a range read, as set with `--bootstrap-max-age`. */
   readonly ageMsMax: number;
 }
 
-/** Asks for a bootstrap of a stream. */
-export interface BootstrapRequest {
+/** Asks for a range read of a stream. */
+export interface RangeReadRequest {
   readonly key: StreamKey;
   readonly incarnation?: string;
   /** If set, only the messages between these positions are read, without the StreamSnapshot. */
@@ -60,46 +65,46 @@ export interface PublishedSnapshot {
   readonly object: ObjectName;
 }
 
-/** A bootstrap that has begun. */
-export interface BootstrapStart {
-  /** Id of the bootstrap in its group on this node. */
+/** A range read that has begun. */
+export interface RangeReadStart {
+  /** Id of the range read in its group on this node. */
   readonly session: number;
   /**
-   * The stream's metadata when the bootstrap began. The bootstrap returns the messages from
+   * The stream's metadata when the range read began. The range read returns the messages from
    * `facts.earliest` to `facts.tail`, unless the request asked for only a part.
    */
   readonly facts: StreamFacts;
   readonly snapshot: PublishedSnapshot | undefined;
 }
 
-/** The result of a {@linkcode BootstrapRequest}. */
-export type BootstrapResult =
-  | { readonly bootstrap: BootstrapStart }
+/** The result of a {@linkcode RangeReadRequest}. */
+export type RangeReadResult =
+  | { readonly bootstrap: RangeReadStart }
   | Exclude<ReadResult, { plan: unknown }>;
 
-/** One chunk of a bootstrap's messages. Its first and last message can be incomplete. */
-export interface BootstrapStretch {
+/** One stretch of a range read's messages. Its first and last message can be incomplete. */
+export interface Stretch {
   /** The messages, in stored form. */
   readonly bytes: Uint8Array;
-  /** For each message that ends in this chunk: the index in `bytes` at which it ends. */
+  /** For each message that ends in this stretch: the index in `bytes` at which it ends. */
   readonly ends: Uint32Array;
   readonly times: TimeEnds;
-  /** Whether this is the last chunk of the bootstrap. */
+  /** Whether this is the last stretch of the range read. */
   readonly isLast: boolean;
 }
 
-/** The result if a bootstrap was aborted before all its messages were read. */
-export interface BootstrapBroken {
+/** The result if a range read was aborted before all its messages were read. */
+export interface RangeReadBroken {
   /** A human-readable reason. */
   readonly broken: string;
 }
 
 /**
- * Says where the next chunk of a bootstrap's messages is stored: in memory or in objects. Only
+ * Says where the next stretch of a range read's messages is stored: in memory or in objects. Only
  * valid until the group applies its next entry.
  */
 export interface StretchPlan {
-  readonly session: BootstrapSession;
+  readonly session: RangeReadSession;
   readonly plan: MessagePlan;
   readonly isLast: boolean;
 }
@@ -110,38 +115,38 @@ export interface StretchPlan {
  */
 const FIRST_SESSION_MAX = 2 ** 39;
 
-/** The bootstraps of one group that this node serves. */
-export class Bootstraps {
-  /** Bootstraps in progress, by id. */
-  readonly sessions = new Map<number, BootstrapSession>();
-  readonly #bounds: BootstrapBounds;
+/** The range reads of one group that this node serves. */
+export class RangeReads {
+  /** Range reads in progress, by id. */
+  readonly sessions = new Map<number, RangeReadSession>();
+  readonly #bounds: RangeReadBounds;
   #nextSession: number;
 
-  constructor(random: Pick<Random, "next">, bounds?: BootstrapBounds) {
+  constructor(random: Pick<Random, "next">, bounds?: RangeReadBounds) {
     // Start at a random id, so that a stale request after a restart can't hit a new session.
     this.#nextSession = 1 + Math.floor(random.next() * FIRST_SESSION_MAX);
-    this.#bounds = bounds ?? { kept: new KeptBytes(), ageMsMax: BOOTSTRAP_AGE_MS_MAX };
+    this.#bounds = bounds ?? { kept: new KeptBytes(), ageMsMax: RANGE_READ_AGE_MS_MAX };
   }
 
-  /** Yields the keys of the streams whose TTL must be extended because a bootstrap reads them. */
+  /** Yields the keys of the streams whose TTL must be extended because a range read reads them. */
   *keys(): Generator<StreamKey, void, void> {
     for (const { key, broken, touch } of this.sessions.values()) {
       if (touch && broken === undefined) yield key;
     }
   }
 
-  /** Begins a bootstrap of an existing stream. */
+  /** Begins a range read of an existing stream. */
   begin(
     state: GroupState,
-    { key, part, touch }: Pick<BootstrapRequest, "key" | "part" | "touch">,
+    { key, part, touch }: Pick<RangeReadRequest, "key" | "part" | "touch">,
     facts: StreamFacts,
     nowMs: number,
-  ): BootstrapResult {
+  ): RangeReadResult {
     const { from, to } = part ?? { from: facts.earliest, to: facts.tail };
     if (from < facts.earliest) return { refused: "offset_trimmed", facts };
     const { kept } = this.#bounds;
     const id = this.#nextSession++;
-    const session = new BootstrapSession(facts, key, nowMs, kept, touch, from, to);
+    const session = new RangeReadSession(facts, key, nowMs, kept, touch, from, to);
     this.sessions.set(id, session);
     kept.add(session);
     const snapshot = part === undefined ? snapshotOf(state, key) : undefined;
@@ -158,7 +163,7 @@ export class Bootstraps {
     state: GroupState,
     nowMs: number,
     admits: (plan: MessagePlan) => boolean = () => true,
-  ): StretchPlan | BootstrapBroken {
+  ): StretchPlan | RangeReadBroken {
     const session = this.sessions.get(id);
     if (session === undefined) return { broken: "the bootstrap has ended" };
     session.usedMs = nowMs;
@@ -173,7 +178,7 @@ export class Bootstraps {
     if (session !== undefined) session.usedMs = nowMs;
   }
 
-  /** Ends a bootstrap, complete or not. Can be called more than once. */
+  /** Ends a range read, complete or not. Can be called more than once. */
   end(id: number): void {
     const session = this.sessions.get(id);
     if (session === undefined) return;
@@ -182,12 +187,12 @@ export class Bootstraps {
     this.sessions.delete(id);
   }
 
-  /** Ends all bootstraps. */
+  /** Ends all range reads. */
   endAll(): void {
     for (const id of [...this.sessions.keys()]) this.end(id);
   }
 
-  /** Ends bootstraps that have taken too long or have been abandoned. */
+  /** Ends range reads that have taken too long or have been abandoned. */
   tick(nowMs: number): void {
     for (const [id, session] of this.sessions) {
       if (nowMs - session.usedMs >= IDLE_MS) this.end(id);
@@ -197,7 +202,7 @@ export class Bootstraps {
     }
   }
 
-  /** Whether a command may trim a stream, and so remove messages that a bootstrap still needs. */
+  /** Whether a command may trim a stream, and so remove messages that a range read still needs. */
   areTrimmedBy(command: Command, { streams, folds }: GroupState): command is TrimmingCommand {
     if (command.type !== "store_state") {
       return command.type === "publish" || command.type === "trim" || command.type === "promote";
@@ -206,7 +211,7 @@ export class Bootstraps {
     return stream !== undefined && folds.of(stream)?.settings.trims === true;
   }
 
-  /** Applies a command that trims a stream, and keeps the messages that bootstraps still need. */
+  /** Applies a command that trims a stream, and keeps the messages that range reads still need. */
   trim(
     state: GroupState,
     command: TrimmingCommand,
@@ -233,11 +238,11 @@ function snapshotOf(state: GroupState, key: StreamKey): PublishedSnapshot | unde
   return { offset, contentType, object: { number, term, length } };
 }
 
-/** Most bytes of messages in one chunk (a "stretch") of a bootstrap. */
+/** Most bytes of messages in one stretch. */
 export const STRETCH_BYTES: number = 256 * 1024;
 /**
  * A response holds its stretch until its client has read it. So while a shard serves more than this
- * many bootstraps, their stretches have only `CROWD_STRETCH_BYTES`.
+ * many range reads, their stretches have only `CROWD_STRETCH_BYTES`.
  */
 export const CROWD_SESSIONS = 128;
 const CROWD_STRETCH_BYTES = 64 * 1024;
@@ -245,15 +250,15 @@ const CROWD_STRETCH_BYTES = 64 * 1024;
 const SLICE_OVERHEAD_BYTES = 80;
 
 /**
- * The part of a stream that a bootstrap still has to return. Data is looked up by its offset, so it
- * can be flushed in the meantime. Data that is trimmed in the meantime is kept.
+ * The part of a stream that a range read still has to return. Data is looked up by its offset, so
+ * it can be flushed in the meantime. Data that is trimmed in the meantime is kept.
  */
-class BootstrapSession {
+class RangeReadSession {
   /** When the session began, on the monotonic clock. */
   readonly begunMs: number;
   /** Whether the session extends the stream's TTL. */
   readonly touch: boolean;
-  /** The position at which the bootstrap ends. Later appends don't belong to it. */
+  /** The position at which the range read ends. Later appends don't belong to it. */
   readonly end: number;
   readonly key: StreamKey;
   keptBytes = 0;
@@ -264,7 +269,7 @@ class BootstrapSession {
   #position: number;
   readonly #incarnation: string;
   readonly #gaps: Gaps;
-  /** Messages that were trimmed from the stream before this bootstrap returned them, in order. */
+  /** Messages that were trimmed from the stream before this range read returned them, in order. */
   #kept: MessagePlan[] = [];
   readonly #all: KeptBytes;
 
@@ -378,21 +383,21 @@ function footprintOf(plans: readonly MessagePlan[]): number {
 }
 
 /**
- * Maximum bytes of trimmed messages that a node keeps in memory for bootstraps that still have to
+ * Maximum bytes of trimmed messages that a node keeps in memory for range reads that still have to
  * return them. The node's shards share this limit.
  */
 export const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Trimmed data that a shard keeps in memory for its bootstraps, and its limit. */
+/** Trimmed data that a shard keeps in memory for its range reads, and its limit. */
 export class KeptBytes {
   /** The limit for `bytes`. */
   readonly bytesMax: number;
   /** The bytes that all sessions currently retain. */
   bytes = 0;
-  /** How many bootstraps were ended because of the limit. */
+  /** How many range reads were ended because of the limit. */
   brokenOff = 0;
   /** All sessions, oldest first. */
-  readonly #sessions = new Set<BootstrapSession>();
+  readonly #sessions = new Set<RangeReadSession>();
   readonly #log: LogLine;
 
   /** @param log logs a line for the operator */
@@ -401,22 +406,22 @@ export class KeptBytes {
     this.#log = log;
   }
 
-  /** Whether the shard serves so many bootstraps that their stretches must be short. */
+  /** Whether the shard serves so many range reads that their stretches must be short. */
   get isCrowded(): boolean {
     return this.#sessions.size > CROWD_SESSIONS;
   }
 
-  /** Registers a bootstrap, so that the limit applies to the trimmed data that it keeps. */
-  add(session: BootstrapSession): void {
+  /** Registers a range read, so that the limit applies to the trimmed data that it keeps. */
+  add(session: RangeReadSession): void {
     this.#sessions.add(session);
   }
 
-  /** Removes a bootstrap that keeps nothing any more. */
-  remove(session: BootstrapSession): void {
+  /** Removes a range read that keeps nothing any more. */
+  remove(session: RangeReadSession): void {
     this.#sessions.delete(session);
   }
 
-  /** Enforces the limit by ending the oldest bootstraps that retain data. */
+  /** Enforces the limit by ending the oldest range reads that retain data. */
   enforceLimit(): void {
     for (const session of this.#sessions) {
       if (this.bytes <= this.bytesMax) return;
