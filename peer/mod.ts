@@ -6,9 +6,9 @@
  * Any shard of the peer can accept a connection, but a link prefers one of them (`pairing.ts`).
  *
  * ```text
- * send ─► lane control ─┐  one write at a time, with everything   ┌─► onMessage
- * send ─► lane bulk ────┴► from one turn: first control, then ──► ┤   one copy, in memory of its own
- * call ─► lane bulk        bulk                                   └─► onCall ─► respond ─► …
+ * send ─► control ─┐  one write at a time, with everything   ┌─► onMessage
+ * send ─► bulk ────┴► from one turn: first control, then ──► ┤   one copy, in memory of its own
+ * call ─► bulk        bulk                                   └─► onCall ─► respond ─► …
  * ```
  *
  * Control messages can't overtake bulk data in the kernel's socket buffer. So each end reports what
@@ -16,7 +16,7 @@
  * link's latency (`frame_sender.ts`). Bulk messages above 256 KiB are sent in pieces, interleaved
  * with other messages.
  *
- * Messages are never duplicated. Messages of the same kind in the same lane stay in order, unless
+ * Messages are never duplicated. Messages of the same kind and priority stay in order, unless
  * their `flow` differs or the kind is `unordered`. One-way messages on a new connection can overtake
  * those on the old one. If a connection breaks, queued and in-flight messages are lost. `send` returns
  * false if it drops a message at once, because there is no connection or the queue is full.

@@ -11,7 +11,7 @@ const CONNECTIONS = 32;
 const PIPELINED = 8;
 
 /** One connection and its outstanding requests. */
-interface Lane {
+interface Pipeline {
   reader: ResponseReader;
   inFlight: number;
 }
@@ -26,22 +26,22 @@ interface Lane {
 export function sendAll(port: number, count: number, requestOf: (n: number) => string): void {
   const poller = new Poller();
   const buffer = new Uint8Array(1 << 16);
-  const lanes = new Map<number, Lane>();
+  const pipelines = new Map<number, Pipeline>();
   let next = 0;
   let done = 0;
 
-  const refill = (fd: number, lane: Lane) => {
+  const refill = (fd: number, pipeline: Pipeline) => {
     let text = "";
-    while (lane.inFlight < PIPELINED && next < count) {
+    while (pipeline.inFlight < PIPELINED && next < count) {
       text += requestOf(next++);
-      lane.inFlight++;
+      pipeline.inFlight++;
     }
     if (text !== "") sendText(fd, text);
   };
 
   for (let i = 0; i < Math.min(CONNECTIONS, count); i++) {
     const fd = connect(port);
-    const lane: Lane = {
+    const pipeline: Pipeline = {
       inFlight: 0,
       reader: new ResponseReader({
         onHead(status, head) {
@@ -49,28 +49,28 @@ export function sendAll(port: number, count: number, requestOf: (n: number) => s
         },
         onBody() {},
         onEnd() {
-          lane.inFlight--;
+          pipeline.inFlight--;
           done++;
         },
       }),
     };
-    lanes.set(fd, lane);
+    pipelines.set(fd, pipeline);
     poller.add(fd);
-    refill(fd, lane);
+    refill(fd, pipeline);
   }
   while (done < count) {
     const ready = poller.wait(10_000);
     if (ready === 0) throw new Error(`no answer for 10 s, ${done} of ${count} done`);
     for (let i = 0; i < ready; i++) {
       const fd = poller.ready(i);
-      const lane = lanes.get(fd);
+      const pipeline = pipelines.get(fd);
       const length = receive(fd, buffer);
       if (length === 0) throw new Error("the server closed a connection");
-      if (length < 0 || lane === undefined) continue;
-      lane.reader.feed(buffer, length);
-      refill(fd, lane);
+      if (length < 0 || pipeline === undefined) continue;
+      pipeline.reader.feed(buffer, length);
+      refill(fd, pipeline);
     }
   }
-  for (const fd of lanes.keys()) close(fd);
+  for (const fd of pipelines.keys()) close(fd);
   poller.close();
 }

@@ -18,25 +18,25 @@ export function queueOfCaller(create: () => WriteQueue): () => WriteQueue {
     let queue: WriteQueue | undefined;
     return () => queue ??= create();
   }
-  const lanes = new Set<InvocationQueue>();
+  const queues = new Set<InvocationQueue>();
   return () => {
-    const lane = [...lanes].findLast((lane) => lane.isCallers()) ?? addLane(lanes, create);
-    lane.keepAlive();
-    return lane.queue;
+    const owned = [...queues].findLast((one) => one.isCallers()) ?? addQueue(queues, create);
+    owned.keepAlive();
+    return owned.queue;
   };
 }
 
 /** Prefers an idle queue to a new one, since it knows the size limits and its last append. */
-function addLane(lanes: Set<InvocationQueue>, create: () => WriteQueue): InvocationQueue {
+function addQueue(queues: Set<InvocationQueue>, create: () => WriteQueue): InvocationQueue {
   let idle: WriteQueue | undefined;
-  for (const lane of lanes) {
-    const isIdle = lane.queue.state === "idle";
-    if (isIdle) idle = lane.queue;
-    if (isIdle || lane.hasEnded) lanes.delete(lane);
+  for (const owned of queues) {
+    const isIdle = owned.queue.state === "idle";
+    if (isIdle) idle = owned.queue;
+    if (isIdle || owned.hasEnded) queues.delete(owned);
   }
-  const lane = new InvocationQueue(idle ?? create());
-  lanes.add(lane);
-  return lane;
+  const owned = new InvocationQueue(idle ?? create());
+  queues.add(owned);
+  return owned;
 }
 
 /** A queue, while it belongs to the invocation that has created this object. */

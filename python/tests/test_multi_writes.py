@@ -54,7 +54,7 @@ async def test_items_outlive_a_cancelled_multi_write(url: str, bucket: str) -> N
 
     def start(loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
         task = asyncio.Task(coroutine, loop=loop, **options)
-        if coroutine.__qualname__ == "Lane._send" and not cancelled:
+        if coroutine.__qualname__ == "SendQueue._send" and not cancelled:
             cancelled.append(task.cancel())
         return task
 

@@ -23,18 +23,18 @@ function given() {
   const state: { storeId?: string } = { storeId: "a" };
   const peers = {
     peer: () => state.storeId && { nodeId: 2, storeId: state.storeId } as PeerInfo, // the used parts
-    send(nodeId: number, lane: string, _kind: number, parts: readonly Uint8Array[]) {
+    send(nodeId: number, priority: string, _kind: number, parts: readonly Uint8Array[]) {
       const types = splitBatch(joined(parts)).map((item) =>
         `${item.group} ${readMessage(item, "1.a", "2.a").type}`
       );
-      sent.push(`${nodeId} ${lane}: ${types.join(", ")}`);
+      sent.push(`${nodeId} ${priority}: ${types.join(", ")}`);
       return true;
     },
   } as unknown as Peers; // the only parts that are used
   return { outbox: new RaftOutbox(peers), sent, state };
 }
 
-Deno.test("each turn sends one message per lane, in which those of a group keep their order", () => {
+Deno.test("each turn sends one message per priority, in which those of a group keep their order", () => {
   const { outbox, sent } = given();
   for (const group of [0, 1]) {
     for (const message of [APPEND, HEARTBEAT, HAND_OVER]) outbox.add(group, message);

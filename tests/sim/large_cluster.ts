@@ -141,7 +141,7 @@ class LargeCluster {
     return {
       peer: info,
       commandVersions: () => ({ min: COMMAND_VERSION, max: COMMAND_VERSION }),
-      send: (to, _lane, kind, parts) => {
+      send: (to, _priority, kind, parts) => {
         const bytes = joined(parts);
         this.messages++;
         this.bytes += bytes.length + FRAME_HEADER_BYTES;

@@ -32,7 +32,7 @@ ITEM_BYTES_MAX = 16 * 1024
 """Longer bodies gain little, and would delay the others."""
 SINGLES_PER_SECOND = 300
 """The rate limit for writers' single requests, each of which takes a millisecond of CPU time."""
-LANES_MAX = 256
+QUEUES_MAX = 256
 
 
 class Collector:
@@ -46,7 +46,7 @@ class Collector:
     def __init__(self, transport: Transport, is_custom: bool) -> None:
         self._is_custom = is_custom
         self._transport = transport
-        self._lanes: dict[object, Lane] = {}
+        self._queues: dict[object, SendQueue] = {}
         self._turn = Semaphore(1)
         self._next_turn = 0.0
 
@@ -62,32 +62,32 @@ class Collector:
         """
         if len(request.body or b"") > ITEM_BYTES_MAX:
             return await self._transport.send(request)
-        lane = self._lane_for(request)
-        if not lane.is_bypassed and not (lane.is_idle and can_block()):
-            lane.add(item := Item(request, own, new_future()), is_urgent)
+        queue = self._queue_for(request)
+        if not queue.is_bypassed and not (queue.is_idle and can_block()):
+            queue.add(item := Item(request, own, new_future()), is_urgent)
             if response := await item.response:
                 return response
         try:
-            lane.begin(id(request), 1)
+            queue.begin(id(request), 1)
             if is_of_writer:
                 await self._wait_for_turn()
             return await self._transport.send(request)
         finally:
-            lane.end(id(request))
+            queue.end(id(request))
 
     async def close(self) -> None:
         """Aborts the multi-writes whose items were all cancelled."""
-        await cancel_all([task for lane in self._lanes.values() for task in lane.abandoned()])
+        await cancel_all([task for queue in self._queues.values() for task in queue.abandoned()])
 
-    def _lane_for(self, request: Request) -> Lane:
+    def _queue_for(self, request: Request) -> SendQueue:
         context = copy_context() if self._is_custom else Context()
         key = request.node, request.headers.get("authorization"), identity_of(context)
-        if key not in self._lanes:
-            if len(self._lanes) >= LANES_MAX:
-                # A lane that is still in use finishes its writes.
-                del self._lanes[next(iter(self._lanes))]
-            self._lanes[key] = Lane(self._transport, context)
-        return self._lanes[key]
+        if key not in self._queues:
+            if len(self._queues) >= QUEUES_MAX:
+                # A queue that is still in use finishes its writes.
+                del self._queues[next(iter(self._queues))]
+            self._queues[key] = SendQueue(self._transport, context)
+        return self._queues[key]
 
     async def _wait_for_turn(self) -> None:
         # A runtime that is late doesn't catch up, which would make it later.
@@ -97,7 +97,7 @@ class Collector:
             self._next_turn = time.monotonic() + 1 / SINGLES_PER_SECOND
 
 
-class Lane:
+class SendQueue:
     """The writes with one node and token. Those that wait are sent together:
 
     - at once if there are no others, so that a lone writer never waits for a timer;
