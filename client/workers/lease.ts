@@ -1,5 +1,5 @@
 /**
- * Keeps the lease of a claim alive, and checkpoints the events that are finished.
+ * Keeps the lease of a claim alive, and acknowledges the events that are finished.
  *
  * @module
  */
@@ -12,11 +12,11 @@ const LEASE_MS_MIN = 1_000;
 /** Even a short lease may still exist while the server doesn't answer, because it's busy. */
 const RETRY_MS_MIN = 30_000;
 /**
- * Finished events are acknowledged after this time or this many calls. One checkpoint can be in flight,
- * so a crash repeats twice as much at most.
+ * Finished events are acknowledged after this time or this many calls. One request can be in
+ * flight, so a crash repeats twice as much at most.
  */
-const CHECKPOINT_MS = 500;
-const CHECKPOINT_CALLS = 100;
+const ACK_MS = 500;
+const ACK_CALLS = 100;
 /** If a webhook's request is cut off, the server only waits 12 s for a heartbeat. */
 const WEBHOOK_HEARTBEAT_MS_MAX = 3_000;
 
@@ -80,10 +80,10 @@ export class Lease {
     return Math.max(this.durationMs, RETRY_MS_MIN);
   }
 
-  /** Whether the next call has to wait for a checkpoint. Busy handlers keep timers from firing. */
-  get needsCheckpoint(): boolean {
-    return this.#finishedCalls >= CHECKPOINT_CALLS ||
-      (this.#finishedCalls > 0 && Date.now() - this.#sentMs >= CHECKPOINT_MS);
+  /** Whether the next call has to wait for an ack. Busy handlers keep timers from firing. */
+  get needsAck(): boolean {
+    return this.#finishedCalls >= ACK_CALLS ||
+      (this.#finishedCalls > 0 && Date.now() - this.#sentMs >= ACK_MS);
   }
 
   /** A call of the handler has finished, and `offsets` has its end. */
@@ -92,7 +92,7 @@ export class Lease {
   }
 
   /** Resolves when the server knows of all finished calls, or the lease is lost. */
-  async checkpoint(): Promise<void> {
+  async ackFinished(): Promise<void> {
     await this.#heartbeat;
     await (this.#finishedCalls > 0 ? this.#beat() : this.#heartbeat);
   }
@@ -104,7 +104,7 @@ export class Lease {
 
   #schedule(): void {
     const idleMs = this.#held.claim.sentMs === undefined ? WEBHOOK_HEARTBEAT_MS_MAX : Infinity;
-    const everyMs = Math.min(this.#everyMs, this.#finishedCalls > 0 ? CHECKPOINT_MS : idleMs);
+    const everyMs = Math.min(this.#everyMs, this.#finishedCalls > 0 ? ACK_MS : idleMs);
     const passedMs = Math.max(0, Date.now() - this.#sentMs);
     this.#cancelTimer?.();
     this.#cancelTimer = after(Math.max(0, everyMs - passedMs), () => this.#beat());

@@ -2,7 +2,7 @@
  * Decides how many of a stream's events the next call gets, and when other streams have their turn.
  *
  * After a batch has failed, events come singly, to find the one at fault. A later attempt also
- * checkpoints after each event, so that a crash counts for the event that has caused it.
+ * acknowledges each event at once, so that a crash counts for the event that has caused it.
  *
  * @module
  */
@@ -30,7 +30,7 @@ export class Pacing {
   readonly #takesTurns: boolean;
   /** Events come singly until this many have succeeded, and up to this offset. */
   #singles: { count: number; readonly until: string } | undefined;
-  #checkpointsLeft: number;
+  #acksLeft: number;
   /** Undefined before the first call. */
   #turnEndsMs: number | undefined;
 
@@ -40,7 +40,7 @@ export class Pacing {
     this.#processor = processor;
     // Without `concurrency`, the claim has all streams.
     this.#takesTurns = !!held.takesTurns && pending.attempt !== undefined && !retry;
-    this.#checkpointsLeft = attempt > 1 ? SINGLES : 0;
+    this.#acksLeft = attempt > 1 ? SINGLES : 0;
     if (retry || attempt > 1 || last_error) {
       this.#singles = { count: SINGLES, until: retry ? tail_offset : "" };
     }
@@ -51,8 +51,8 @@ export class Pacing {
     return this.#singles ? READ_AHEAD_BYTES : this.#processor.maxBytes;
   }
 
-  get checkpointsEachCall(): boolean {
-    return this.#checkpointsLeft > 0;
+  get acksEachCall(): boolean {
+    return this.#acksLeft > 0;
   }
 
   /** Returns the events for the next call. */
@@ -68,7 +68,7 @@ export class Pacing {
 
   noteSuccess({ offset }: PageSlice): void {
     const singles = this.#singles;
-    this.#checkpointsLeft--;
+    this.#acksLeft--;
     if (singles && --singles.count <= 0 && offset >= singles.until) this.#singles = undefined;
   }
 
@@ -77,9 +77,9 @@ export class Pacing {
     this.#singles = { count: 0, until: offset };
   }
 
-  /** Checkpoints after each call don't use up the turn, or it would end before the event at fault. */
-  noteCheckpoint(tookMs: number): void {
-    if (this.checkpointsEachCall && this.#turnEndsMs !== undefined) this.#turnEndsMs += tookMs;
+  /** Acks after each call don't use up the turn, or it would end before the event at fault. */
+  noteAck(tookMs: number): void {
+    if (this.acksEachCall && this.#turnEndsMs !== undefined) this.#turnEndsMs += tookMs;
   }
 
   /** Whether to give the stream back after these events. */

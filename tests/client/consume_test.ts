@@ -78,19 +78,19 @@ Deno.test("a stream with many events lets others have a turn", async () => {
   assert.ok(seen.length < 200, `${seen.length}`);
 });
 
-Deno.test("a handler that never yields to timers still gets checkpoints", async () => {
+Deno.test("a handler that never yields to timers still has its events acknowledged", async () => {
   await given("busy", 350);
   let calls = 0;
-  const checkpoints: number[] = [];
+  const acks: number[] = [];
   const client = new Ursula(server.url, {
     fetch(url, init) {
-      if (`${url}`.endsWith("/ack")) checkpoints.push(calls);
+      if (`${url}`.endsWith("/ack")) acks.push(calls);
       return fetch(url, init);
     },
   });
   await (await client.subscription("busy").claim())?.consume(() => void calls++);
-  assert.equal(checkpoints.at(-1), 350);
-  assert.ok(checkpoints.every((count, at) => count - (checkpoints[at - 1] ?? 0) <= 100));
+  assert.equal(acks.at(-1), 350);
+  assert.ok(acks.every((count, at) => count - (acks[at - 1] ?? 0) <= 100));
 });
 
 Deno.test("a later attempt acknowledges each event, so that a crash counts for the right one", async () => {

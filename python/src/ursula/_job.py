@@ -209,10 +209,10 @@ class Job:
         first = 0
         while self._offset < page.offset and not self._is_over():
             events = self._pacing.slice(page, first)
-            if self._pacing.checkpoints_each_call or self._lease.needs_checkpoint:
+            if self._pacing.acks_each_call or self._lease.needs_ack:
                 began = time.monotonic()
-                await self._lease.checkpoint()
-                self._pacing.note_checkpoint(time.monotonic() - began)
+                await self._lease.ack_finished()
+                self._pacing.note_ack(time.monotonic() - began)
             if self._is_over() or not await self._answer(events):
                 return
             # The events after a dead letter were processed long ago.

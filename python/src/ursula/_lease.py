@@ -15,9 +15,9 @@ RETRY_MIN = 30.0
 """Even a short lease may still exist while the server doesn't respond, because it is busy."""
 WEBHOOK_HEARTBEAT_MAX = 3.0
 """If a webhook's request is cut off, the server only waits 12 s for a heartbeat."""
-CHECKPOINT_INTERVAL = 0.5
-CHECKPOINT_CALLS = 100
-"""Finished events are acknowledged after so many seconds or calls. One checkpoint can be in flight,
+ACK_INTERVAL = 0.5
+ACK_CALLS = 100
+"""Finished events are acknowledged after so many seconds or calls. One request can be in flight,
 so a crash repeats twice as much at most."""
 
 
@@ -118,15 +118,15 @@ class Lease:
         return time.monotonic() - self._extended > 2 * max(self.duration, RETRY_MIN)
 
     @property
-    def needs_checkpoint(self) -> bool:
-        is_due = time.monotonic() - self._extended >= CHECKPOINT_INTERVAL
-        return self._finished_calls >= (1 if is_due else CHECKPOINT_CALLS)
+    def needs_ack(self) -> bool:
+        is_due = time.monotonic() - self._extended >= ACK_INTERVAL
+        return self._finished_calls >= (1 if is_due else ACK_CALLS)
 
     def note_progress(self) -> None:
         """A call of the handler has finished, and `offsets` has its end."""
         self._finished_calls += 1
 
-    async def checkpoint(self) -> None:
+    async def ack_finished(self) -> None:
         """Returns when the server knows of all finished calls."""
         async with self._extending:
             if self._finished_calls or self.is_lost:
@@ -168,9 +168,9 @@ class Lease:
             interval = min(interval, WEBHOOK_HEARTBEAT_MAX)
         while True:
             due = self._extended + interval
-            await sleep(min(due - time.monotonic(), CHECKPOINT_INTERVAL / 2))
+            await sleep(min(due - time.monotonic(), ACK_INTERVAL / 2))
             async with self._extending:
-                if self.needs_checkpoint or time.monotonic() >= self._extended + interval:
+                if self.needs_ack or time.monotonic() >= self._extended + interval:
                     await self._extend()
 
     async def _extend(self) -> None:

@@ -15,7 +15,7 @@ from ._tasks import clean_up, race, together
 
 RELEASE = 1.0
 """How many seconds a cancelled worker tries to give its events back."""
-LAST_CHECKPOINT = 4.0
+LAST_ACK = 4.0
 """It tries longer if finished events would be repeated."""
 
 
@@ -29,7 +29,7 @@ async def process(lease: Lease, routine: Routine) -> None:
         await _run_and_acknowledge(lease, routine)
     except CancelledError:
         # Another worker can continue at once.
-        seconds = LAST_CHECKPOINT if lease.offsets else RELEASE
+        seconds = LAST_ACK if lease.offsets else RELEASE
         await clean_up(lease.acknowledge(done=True, failed=lease.failure), seconds)
         raise
 

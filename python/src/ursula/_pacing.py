@@ -1,7 +1,7 @@
 """Decides how many of a stream's events the next call gets, and when other streams have a turn.
 
 After a batch has failed, events come singly, to find the one at fault. A later attempt also
-checkpoints after each event, so that a crash counts for the event that has caused it.
+acknowledges each event at once, so that a crash counts for the event that has caused it.
 """
 
 import math
@@ -34,7 +34,7 @@ class Pacing:
         # Without `concurrency`, the lease has all streams.
         self._takes_turns = takes_turns and pending.attempt is not None and not pending.is_retry
         self._turn_end = math.inf
-        self._checkpoints_left = SINGLES if pending.has_failed else 0
+        self._acks_left = SINGLES if pending.has_failed else 0
         self._is_single = pending.is_retry or pending.has_failed or bool(pending.last_error)
         self._singles_left = SINGLES
         self._single_to = pending.end if pending.is_retry else ""
@@ -44,8 +44,8 @@ class Pacing:
         return READ_AHEAD_BYTES if self._is_single else self._processor.max_bytes
 
     @property
-    def checkpoints_each_call(self) -> bool:
-        return self._checkpoints_left > 0
+    def acks_each_call(self) -> bool:
+        return self._acks_left > 0
 
     def slice(self, page: EventPage, first: int) -> EventPage:
         """Returns the events for the next call."""
@@ -56,7 +56,7 @@ class Pacing:
         return page.slice(first, 1 if self._is_single else size)
 
     def note_success(self, offset: str) -> None:
-        self._checkpoints_left -= 1
+        self._acks_left -= 1
         self._singles_left -= 1
         if self._singles_left <= 0 and offset >= self._single_to:
             self._is_single = False
@@ -65,9 +65,9 @@ class Pacing:
         """The events up to this offset come again, singly."""
         self._is_single, self._singles_left, self._single_to = True, 0, offset
 
-    def note_checkpoint(self, seconds: float) -> None:
+    def note_ack(self, seconds: float) -> None:
         """Those after each call don't use up the turn, or it would end before the bad event."""
-        if self.checkpoints_each_call:
+        if self.acks_each_call:
             self._turn_end += seconds
 
     def ends_turn(self, is_end_of_page: bool) -> bool:

@@ -131,7 +131,7 @@ const MAILINGS: Scenario[] = [
     },
   },
   {
-    name: "consume() checkpoints finished events while a later one hangs",
+    name: "consume() acknowledges finished events while a later one hangs",
     async run(context) {
       const { server, stream, bucket } = context;
       await createJobs(context, MAILS);
@@ -140,7 +140,7 @@ const MAILINGS: Scenario[] = [
       const mailer = new Mailer(context.resources);
       const release = mailer.hold("hanging");
       const worker = startWorker(context, mailer);
-      await worker.runsUntil("the checkpoint is stored", async () => {
+      await worker.runsUntil("the acknowledgement is stored", async () => {
         return (await server.subscription(bucket)).streams[0]?.acked_offset === finished;
       });
       release();
