@@ -114,7 +114,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.integer(1, 256),
     fallback: (machine) => machine.cores,
     fallbackText: "automatic",
-    help: "CPU cores to use",
+    help: "CPU cores to use, each by one shard (thread)",
     details:
       "By default, a node uses all cores, but at most one per 512 MiB of `--max-memory`, and only " +
       "one where threads can't share a port: on macOS, on Windows, and if `deno` runs without " +
@@ -136,7 +136,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Node",
     kind: kinds.integer(1, 4096),
     fallback: 64,
-    help: "Number of Raft groups (shards)",
+    help: "Number of Raft groups",
     details:
       "It can't change once there is data. See [How many groups](how-it-works.md#how-many-groups).",
   },
