@@ -268,7 +268,7 @@ export async function openShard(
   directory?.watch(journals, ticker, () => ticker.wake());
   const ids = parts.groups.map(({ id }) => id);
   const backups = openGroupBackups(setup, io, ids, tier, hooks.log);
-  const parking = parkingOf(lanes, setup, io, hooks, ticker, space, () => shard.fullestPart);
+  const parking = parkingOf(lanes, setup, io, hooks, ticker, space, () => shard.room.fullestPart);
   const pace = space && new DiskPace(lanes.map(({ lane }) => lane), hooks.log);
   const keepTablesOpen = (filesMax = 0) => lanes.forEach(({ tables }) => tables.keepOpen(filesMax));
   const shard: Shard = new Shard({

@@ -13,10 +13,9 @@ import {
   type WireItem,
 } from "../group/mod.ts";
 import { type Clock, type LogLine, pause, type Random } from "../io/mod.ts";
-import { FITNESS, type Fitness } from "../peer/mod.ts";
+import { FITNESS } from "../peer/mod.ts";
 import { isSoleVoter, type MemberId } from "../raft/mod.ts";
 import {
-  carriesObject,
   type Command,
   isSmallObject,
   logIndexOf,
@@ -31,7 +30,6 @@ import { checkRange, pinnedRange } from "./cold/object_bytes.ts";
 import { ObjectNumbers } from "./cold/object_numbers.ts";
 import { ownResult } from "./cold/ranges.ts";
 import type { Sweeper } from "./cold/sweeper.ts";
-import { hasRoomForRest } from "./cold/snapshot_room.ts";
 import type { ColdWork } from "./cold/work.ts";
 import { factsOf, type GroupFacts, type JournalFacts, type ShardOwnFacts } from "./facts.ts";
 import type { FitnessMonitor } from "./fitness/mod.ts";
@@ -41,12 +39,9 @@ import { deliverAndClose, isDeliveringClose } from "./later/closes.ts";
 import { Admission } from "./load/admission.ts";
 import type { DiskPace, DiskRoom } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
-import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
-import { MemoryGuard } from "./load/memory_guard.ts";
 import type { ProposalGate } from "./load/proposal_gate.ts";
-import { MemoryReserve } from "./load/reserve.ts";
-import { smallObjectGrowth } from "./load/small_objects.ts";
 import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
+import { DIRECTORY_GONE, WriteRoom } from "./load/write_room.ts";
 import type { Parking } from "./parking/mod.ts";
 import { Elections } from "./replication/elections.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
@@ -73,7 +68,6 @@ const CHECK_MS = 1_000;
 const HAND_OVER_MS = 2_000;
 const HAND_OVER_POLL_MS = 2;
 
-const DIRECTORY_GONE: Unavailable = { unavailable: "overloaded", isDirectoryGone: true };
 const NOTHING = new Uint8Array(0);
 const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
 
@@ -117,11 +111,10 @@ export class Shard {
   readonly #disk: DiskRoom | undefined;
   readonly #journal: (() => JournalFacts) | undefined;
   readonly #groups = new Map<number, Group>();
-  readonly #hot: HotBytes;
-  readonly #reserve: MemoryReserve;
+  /** Decides whether writes have room. */
+  readonly room: WriteRoom;
   /** How much of the node's memory is in use. */
   readonly memory: StateMemory;
-  readonly #memoryGuard: MemoryGuard;
   #appends = 0;
   #appendBytes = 0;
   #reads = 0;
@@ -130,16 +123,6 @@ export class Shard {
   readonly #loopDelay = new Durations();
   /** Limits how many writes of this shard's clients are in progress. */
   readonly admission: Admission;
-  #diskRefusals = 0;
-  #ownDiskRefusals = 0;
-  /** Groups that this shard leads, and in which no majority of the voters has free disk space. */
-  #groupsOutOfDisk: ReadonlySet<number> = new Set();
-  /** Whether the node's data directory has vanished, as of the last tick. */
-  #isGone = false;
-  /** Groups that this shard leads, and in which no majority of the voters has its data directory. */
-  #groupsGone: ReadonlySet<number> = new Set();
-  /** Whether some group may be too full to accept writes, as of the last tick. */
-  #mayLackRoom = false;
   #stopping = false;
   #draining = false;
   /** Schedules the ticks, and the polls of background tasks. */
@@ -202,9 +185,7 @@ export class Shard {
     this.ticker = options.ticker;
     this.groupCount = options.groupCount;
     this.#clock = options.clock;
-    this.#hot = new HotBytes(options.bounds.hotBytesMax, options.log);
     this.memory = new StateMemory(options.bounds.memory, options.index, options.log);
-    this.#memoryGuard = new MemoryGuard(this.memory, options.cluster.peers, options.groupCount);
     this.admission = new Admission(options.bounds.appendWaitMsMax);
     this.#lanes = options.lanes;
     this.#schedulers = options.schedulers;
@@ -237,14 +218,24 @@ export class Shard {
       for (const group of lane.groups) this.#groups.set(group.id, group);
     }
     for (const group of this.#groups.values()) group.onTickRequested = () => this.ticker.wake();
-    const hotBytesPart = options.bounds.hotBytesMax / Math.max(1, this.#groups.size);
-    this.#reserve = new MemoryReserve(Math.min(hotBytesPart, this.#hotBytesPerGroupMax));
+    this.room = new WriteRoom({
+      groups: this.#groups,
+      groupCount: options.groupCount,
+      ticks: this.#ticks,
+      hotBytesMax: options.bounds.hotBytesMax,
+      memory: this.memory,
+      disk: options.disk,
+      cold: options.cold,
+      fitness: options.fitness,
+      peers: options.cluster.peers,
+      log: options.log,
+    });
     this.ticker.start({
       measure: (nowMs, lateMs) => this.#measure(nowMs, lateMs),
       work: (nowMs) => this.#work(nowMs),
       resume: (nowMs) => {
         this.#ticks.followJump(nowMs);
-        this.#updateLimits(nowMs);
+        this.room.update(nowMs);
       },
       idleUntilMs: (nowMs) => this.#idleUntilMs(nowMs),
     });
@@ -270,11 +261,6 @@ export class Shard {
     return this.#pace?.hangs === true;
   }
 
-  /** The highest memory use of any node, as a fraction of its limit for state. */
-  get fullestPart(): number {
-    return this.#memoryGuard.fullestPart;
-  }
-
   /** Ids of this shard's groups. */
   get groups(): IterableIterator<number> {
     return this.#groups.keys();
@@ -287,9 +273,9 @@ export class Shard {
     sharedBody?: SharedBody,
   ): void {
     this.ticker.wake();
-    const replica = this.group(group), { state, leads } = replica, { quotas } = this;
+    const replica = this.group(group), { state, leads } = replica, { quotas, room } = this;
     // Reads go on, so their streams must not expire.
-    if (leads && this.#mayLackRoom && this.#isGoneFor(group) && command.type !== "touch") {
+    if (leads && room.mayLack && room.isGoneFor(group) && command.type !== "touch") {
       return done(DIRECTORY_GONE);
     }
     const damaged = leads ? replica.prefetch(command) : undefined;
@@ -326,31 +312,11 @@ export class Shard {
     sharedBody?: SharedBody,
   ): void {
     if (this.#stopping) return done({ unavailable: "stopping" });
-    const replica = this.group(group);
-    // Only a leader enforces limits. If another node leads, that node may have room.
-    const { leads } = replica;
-    const { hotBytes, cold: { pinnedBytes } } = replica.state;
-    const isGroupFull = hotBytes + pinnedBytes > this.#hotBytesPerGroupMax;
-    const isSpared = leads &&
-      this.#reserve.admits(replica.state, command, isGroupFull || this.#hot.overloaded);
-    if (leads && this.#mayLackRoom && addsBytes(command)) {
-      const refusal = this.refusal(group, isSpared);
-      if (refusal !== undefined) return done(refusal);
-    }
-    if (leads && carriesObject(command)) {
-      const refusal = this.#refuseSmallObject(replica, command);
-      if (refusal !== undefined) return done(refusal);
-    }
-    if (leads && command.type === "stage") {
-      const bytesMax = this.#hot.bytesMax - (this.cold?.takenBytes ?? 0);
-      const hasRoom = hasRoomForRest(this.#groups.values(), bytesMax, replica, command);
-      if (!hasRoom) return done({ unavailable: "overloaded" });
-    }
-    if (leads && this.#memoryGuard.needsCheck(replica)) {
-      const admitted = this.#memoryGuard.admit(replica, command, done);
-      if (admitted === undefined) return;
-      done = admitted;
-    }
+    const replica = this.group(group), { leads } = replica, { room, cold } = this;
+    const isGroupFull = room.isGroupFull(replica);
+    const isSpared = leads && room.spare(replica, command, isGroupFull);
+    const admitted = leads ? room.admit(replica, command, isSpared, done) : done;
+    if (admitted === undefined) return;
     if (leads && command.type === "append") {
       this.#appends++;
       if (command.body !== undefined) {
@@ -358,25 +324,9 @@ export class Shard {
         this.#appendBytes += end - start;
       }
     }
-    const cold = this.cold;
     const isPlain = cold === undefined || isSpared || (command.type === "append" && !isGroupFull);
-    if (isPlain) replica.propose(command, done, sharedBody);
-    else cold.propose(replica, command, done, sharedBody);
-  }
-
-  /** One that frees as much as it adds is never refused. */
-  #refuseSmallObject(group: Group, command: Command): Unavailable | undefined {
-    const bytes = smallObjectGrowth(group.state, command);
-    if (bytes <= 0) return undefined;
-    const { cold } = this, refusal = this.#mayLackRoom ? this.refusal(group.id) : undefined;
-    if (refusal !== undefined) return refusal;
-    const hasRoom = cold?.takesSmallObject(group) !== false &&
-      this.#hot.admitsSmallObject(bytes, cold?.memoryBytes ?? 0);
-    return hasRoom ? undefined : { unavailable: "overloaded" };
-  }
-
-  get #hotBytesPerGroupMax(): number {
-    return this.cold?.hotBytesPerGroupMax ?? Infinity;
+    if (isPlain) replica.propose(command, admitted, sharedBody);
+    else cold.propose(replica, command, admitted, sharedBody);
   }
 
   submit(group: number, command: Command): Promise<CommandResult> {
@@ -426,8 +376,8 @@ export class Shard {
 
   /** Status of the shard and all its groups. */
   report(): ShardOwnFacts {
-    if (this.ticker.isAsleep) this.#updateLimits(this.nowMs);
-    const { bytes: now, bytesMax: max, refused } = this.#hot;
+    if (this.ticker.isAsleep) this.room.update(this.nowMs);
+    const { bytes: now, bytesMax: max, refused } = this.room.hot;
     const kept = this.#kept;
     const groups = Array.from(this.#groups.keys(), (id) => this.facts(id));
     return {
@@ -445,15 +395,7 @@ export class Shard {
       writes: this.admission.facts(),
       writesRefusedAsFull: this.admission.refusedAsFull,
       kept: { now: kept.bytes, max: kept.bytesMax, refused: kept.brokenOff },
-      disk: {
-        freeBytes: this.#disk?.freeBytes,
-        freeBytesMin: this.#disk?.freeBytesMin ?? 0,
-        low: this.#diskLow,
-        full: this.#disk?.full ?? false,
-        isGone: this.#isGone,
-        refused: this.#diskRefusals,
-        refusedAsLow: this.#ownDiskRefusals,
-      },
+      disk: this.room.diskFacts(),
       cold: this.cold?.facts(),
       coldTrouble: this.cold?.trouble ?? NO_TROUBLE,
       terms: this.#elections.count(groups),
@@ -574,30 +516,6 @@ export class Shard {
     for (const group of this.#groups.values()) group.close();
   }
 
-  get #diskLow(): boolean {
-    return this.#disk?.low ?? false;
-  }
-
-  /** Whether a group that this shard leads can't store commands, for lack of data directories. */
-  #isGoneFor(group: number): boolean {
-    return this.#isGone || this.#groupsGone.has(group);
-  }
-
-  /**
-   * Refuses a command that adds data to a group, if there is no room for it.
-   *
-   * @param isSpared whether the memory reserve has admitted the command
-   */
-  refusal(group: number, isSpared: boolean = false): Unavailable | undefined {
-    if (this.#isGoneFor(group)) return DIRECTORY_GONE;
-    const isDiskFull = this.#diskLow || this.#groupsOutOfDisk.has(group);
-    if (this.#diskLow) this.#ownDiskRefusals++;
-    if (isDiskFull) this.#diskRefusals++;
-    else if (this.#hot.overloaded && !isSpared) this.#hot.refused++;
-    else return undefined;
-    return { unavailable: "overloaded", ...(isDiskFull && { isDiskFull }) };
-  }
-
   #measure(nowMs: number, lateMs: number): void {
     this.#loopDelay.record(lateMs);
     this.#stalls.tick(nowMs, lateMs);
@@ -615,7 +533,7 @@ export class Shard {
     const isWriting = this.admission.inFlight > 0 ||
       this.#lanes.some(({ oldestWrite }) => oldestWrite > 0);
     // Ticks also lift these restrictions, which the next write shouldn't find outdated.
-    const isRestricted = this.#mayLackRoom || Boolean(this.#contention?.gapMs);
+    const isRestricted = this.room.mayLack || Boolean(this.#contention?.gapMs);
     if (isWriting || this.cold?.hasPinned || isRestricted) return nowMs;
     const flushMs = nowMs + (this.cold?.flushIntervalMs ?? Infinity);
     return Math.min(this.#ticks.dueMs, this.#checkedMs + CHECK_MS, flushMs);
@@ -625,10 +543,10 @@ export class Shard {
     if (this.ticker.isAsleep && nowMs - this.#checkedMs >= CHECK_MS) this.#ticks.align();
     this.#cluster.heartbeats.tick(nowMs);
     const all = this.#ticks.tick(nowMs, this.#stalls.graceMs);
-    this.#updateLimits(nowMs);
-    if (!this.#isGone) {
+    this.room.update(nowMs);
+    if (!this.room.isGone) {
       if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
-      this.cold?.tick(nowMs, this.#hot);
+      this.cold?.tick(nowMs, this.room.hot);
     }
     this.#pace?.tick(nowMs);
     this.fitness.tick();
@@ -636,29 +554,9 @@ export class Shard {
     this.#tickCluster(this.#cluster, nowMs);
   }
 
-  /** Updates the limits that depend on other shards and on the disk, which change during sleep, too. */
-  #updateLimits(nowMs: number): void {
-    const hotBytes = this.#ticks.hotBytes + (this.cold?.memoryBytes ?? 0);
-    this.memory.observe(nowMs, this.#ticks.stateBytes, hotBytes);
-    this.#hot.observe(hotBytes, this.memory.hotPart, this.#ticks.unappliedBytes);
-    this.#memoryGuard.tick();
-    this.#disk?.tick?.();
-    this.#isGone = this.fitness.checkDirectory();
-    this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#isGone ||
-      this.#groupsOutOfDisk.size + this.#groupsGone.size > 0;
-  }
-
   #tickCluster(cluster: ClusterParts, nowMs: number): void {
     const { receiver, balancer, removals, stalled } = cluster;
-    // Without free file handles, a group can't open its tables, and so can't apply entries. Stop
-    // accepting entries then: they would pile up in memory, and no limit would count them.
-    const isStuck = this.fitness.has(FITNESS.fileHandles) &&
-      this.#groups.values().some(({ waitsForTables }) => waitsForTables);
-    const takesNothing = this.#hot.full || this.#isGone;
-    const hasRoom = !takesNothing && this.#disk?.full !== true && !isStuck;
-    // Groups without a majority that has disk space still accept entries on a full disk, because
-    // their leaders then only send entries that add no data, such as deletes.
-    this.#ticks.setRoom(hasRoom, takesNothing ? new Set() : this.#groupsOutOfDisk);
+    this.room.limitFollowers();
     if (nowMs - this.#checkedMs < CHECK_MS) return;
     this.#checkedMs = nowMs;
     receiver.tick(nowMs);
@@ -677,14 +575,7 @@ export class Shard {
     if (fitness.has(FITNESS.coldStore) && !this.#groups.values().some(({ leads }) => leads)) {
       this.cold?.reads.abortAsUnavailable();
     }
-    const stoppedBy = (flag: Fitness) =>
-      new Set(
-        this.#groups.values().filter((group) => balancer.lacksDisk(group, flag)).map(({ id }) =>
-          id
-        ),
-      );
-    this.#groupsOutOfDisk = stoppedBy(FITNESS.fullDisk);
-    this.#groupsGone = stoppedBy(FITNESS.directoryGone);
+    this.room.checkVoters(balancer);
     for (const group of this.#groups.values()) {
       // This replica gets no new data, so end its watches and let readers move to other nodes.
       if (this.#pace?.hangs || fitness.has(FITNESS.network)) group.endWatches();

@@ -28,7 +28,7 @@ export const LARGE_BODY_QUESTIONS = {
       // Only a new append is checked for room here. Other commands have limits of their own.
       const refusal = append === undefined || stored !== undefined
         ? undefined
-        : shard.refusal(group.id) ?? shard.cold?.refusal(group);
+        : shard.room.refusal(group.id) ?? shard.cold?.refusal(group);
       if (refusal !== undefined) return refusal;
       const voters = [...everyMember({ ...membership, learners: [] })];
       return { voters, leader: member, facts: stored?.facts, producer: stored?.producer };
