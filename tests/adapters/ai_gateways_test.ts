@@ -1,7 +1,8 @@
 /** Which responses to a chat's message mean that the backend is unreachable. */
 
 import assert from "node:assert/strict";
-import { type Entry, post } from "../../adapters/ai/page/outbox.ts";
+import type { Entry } from "../../adapters/ai/page/outbox.ts";
+import { post } from "../../adapters/ai/page/post.ts";
 
 const ENVELOPE = {} as Parameters<typeof post>[0];
 const ENTRY: Entry = {

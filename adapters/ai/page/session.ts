@@ -4,7 +4,7 @@
  * @module
  */
 
-import { backoffMs, isRetryable, platform, type Ursula } from "@ursula/client";
+import { backoffMs, isRetryable, type Ursula } from "@ursula/client";
 import {
   type AbstractChat,
   type ChatInit,
@@ -13,27 +13,17 @@ import {
   generateId,
   type UIMessage,
 } from "ai";
-import { type BackendOptions, resolve } from "./backend_options.ts";
-import {
-  activeQueue,
-  dueIn,
-  hasMessage,
-  hasToWait,
-  type Intent,
-  lastTurnIndex,
-  type Receipt,
-} from "../changes.ts";
+import type { BackendOptions } from "./backend_options.ts";
+import { activeQueue, dueIn, hasMessage, type Intent, lastTurnIndex } from "../changes.ts";
 import { isVisible } from "../chunks.ts";
 import { identityOf } from "../../identity.ts";
 import { ChatTracker } from "./chat_tracker.ts";
 import type { Conversation, Ended } from "../log.ts";
-import { type Entry, nextEntry, post, replacedBy } from "./outbox.ts";
+import { type Entry, errorOf, Outbox } from "./outbox.ts";
 import { PageTools, type ToolCall } from "./page_tools.ts";
 import { pause } from "../../pause.ts";
-import { SavedChanges } from "./saved.ts";
 import type { ChatStorage } from "./saved_stores.ts";
-import { currentToken, isOthers, isUser, senderOf, senderWith } from "./sender.ts";
-import { SentBodies } from "./sent_bodies.ts";
+import { isOthers, isUser } from "./sender.ts";
 import { type ChatView, messagesInView, predict, type Prediction, shownMessages } from "./view.ts";
 
 /** Options of a {@linkcode ChatSession}. The callbacks are those of `useChat()`. */
@@ -65,19 +55,10 @@ interface ToolOutput {
   readonly options?: ChatRequestOptions | undefined;
 }
 
-/** A change that the backend has stored may be lost if the page hasn't read it after this time. */
-const ARRIVAL_MS = 5_000;
-/** A request without a response after this time counts as a connection problem. */
-const SLOW_MS = 5_000;
-/** How long a response can follow its change in the log. Later changes wait for it. */
-const RECEIPT_MS = 1_000;
 /** How long a queued message can be due before the page asks a backend to look at it. */
 const STALLED_MS = 700;
-const LOST = "Your message was not saved. The chat may have been deleted or restored.";
 const EXPIRED =
   "Queued messages were deleted before their turn, because this chat only keeps its newest ones.";
-const OTHER_USER = "This was not sent, because another user has logged in since.";
-const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
 
 /**
  * The frontend state of a chat, independent of any framework. Methods that `useChat()` also has
@@ -86,25 +67,14 @@ const OUTDATED = "The chat has changed in the meantime, so your edit was not sav
 export class ChatSession<M extends UIMessage = UIMessage> {
   #options: ChatSessionOptions<M>;
   #view: ChatView<M>;
-  readonly #stream: string;
   readonly #follower: ChatTracker;
-  readonly #saved: SavedChanges;
-  readonly #bodies: SentBodies;
+  readonly #outbox: Outbox;
   readonly #listeners = new Set<() => void>();
-  #entries: Entry[] = [];
-  readonly #id = generateId();
-  /** The changes from this page, by their ids. */
-  readonly #own = new Map<string, Entry>();
   readonly #tools = new PageTools(() => this.#predict().chat, (...call) => this.#runTool(...call));
   /** Exists while somebody listens, or a change has to be sent. */
   #running: AbortController | undefined;
   /** Aborted and replaced whenever something happens. */
   #changed = new AbortController();
-  /** Aborts the request of the change that is being sent. */
-  #request: AbortController | undefined;
-  #isUnreachable = false;
-  /** Whether nothing is sent until a token says whose changes the tab has kept. */
-  #waitsForUser = false;
   #losses = 0;
   /** Why the backend can't end a silent answer, or go on with the queue. */
   #checkError: Error | undefined;
@@ -124,14 +94,17 @@ export class ChatSession<M extends UIMessage = UIMessage> {
    */
   constructor(options: ChatSessionOptions<M>) {
     this.#options = options;
-    this.#stream = options.stream;
-    this.#saved = new SavedChanges(options.stream, options.storage);
-    this.#bodies = new SentBodies(this.#saved);
     this.#follower = new ChatTracker(() => this.options.ursula, options.stream, {
       onChange: () => this.#update(),
       onEnd: (ended, chat) => this.#onEnd(ended, chat),
       onData: (chunk) => this.#call(this.options.onData, chunk),
       onSilence: (attempt) => this.#check(attempt.id),
+    });
+    this.#outbox = new Outbox(() => this.options, this.#follower, {
+      onChange: () => this.#update(),
+      onError: (error) => this.#call(this.options.onError, error),
+      onLostOutput: () => this.#tools.reset(),
+      nextChange: () => this.#nextChange(),
     });
     this.#view = this.#viewOf(this.#predict());
   }
@@ -192,7 +165,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       metadata,
       parts: parts ?? [...fileParts, ...text === undefined ? [] : [{ type: "text", text }]],
     };
-    const isEdit = messageId !== undefined && !this.#refusedQuestion(messageId);
+    const isEdit = messageId !== undefined && !this.#outbox.isRefusedQuestion(messageId);
     await this.#ask(
       isEdit
         ? { type: "edit", message, seen: this.#seen() }
@@ -210,13 +183,13 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const last = shown[lastTurnIndex({ ...this.#follower.chat, messages: shown })];
     const { messageId: shownId = last?.id } = options;
     if (shownId === undefined) return;
-    if (this.#refusedQuestion(shownId)) return await this.retry(options);
+    if (this.#outbox.isRefusedQuestion(shownId)) return await this.retry(options);
     const orphan = this.#follower.chat.queue?.find((one) =>
       one.isOrphaned && one.message.id === shownId
     );
     if (orphan) {
       const { id: resends, message } = orphan;
-      const { body = this.#bodies.get(resends), headers } = options;
+      const { body = this.#outbox.bodies.get(resends), headers } = options;
       const intent = { type: "edit", message, seen: this.#seen(), resends } as const;
       return await this.#ask(intent, { body, headers });
     }
@@ -235,11 +208,11 @@ export class ChatSession<M extends UIMessage = UIMessage> {
    * Unlike `regenerate()`, this keeps the tools that have run, with their results.
    */
   readonly retry = async (options?: ChatRequestOptions): Promise<void> => {
-    const refused = this.#entries.filter(({ error }) => error);
+    const refused = this.#outbox.refused;
     if (refused.length === 0) {
       return await this.#ask({ type: "retry", seen: this.#seen() }, options);
     }
-    this.#remove(refused);
+    this.#outbox.remove(refused);
     await Promise.all(refused.map((entry) => this.#send(this.#retryOf(entry, options))));
   };
 
@@ -268,7 +241,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     // As in the SDK, the answer continues with the body and headers that it began with.
     this.#ask(
       { type: "output", toolCallId, output, errorText, seen },
-      options ?? this.#own.get(seen),
+      options ?? this.#outbox.own.get(seen),
     );
   };
 
@@ -276,12 +249,12 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   readonly clearError = (): void => {
     if (this.#failure) this.#failure.isCleared = true;
     this.#expiryError = undefined;
-    this.#remove(this.#entries.filter(({ error }) => error));
+    this.#outbox.remove(this.#outbox.refused);
     this.#update();
   };
 
   #predict(): Prediction {
-    return predict(this.#follower.chat, this.#follower.answer, this.#entries);
+    return predict(this.#follower.chat, this.#follower.answer, this.#outbox.entries);
   }
 
   #retryOf(entry: Entry, options: RequestOptions | undefined): Entry {
@@ -305,14 +278,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     return isRunning || !this.#follower.isLoaded ? null : attempt?.id ?? "";
   }
 
-  #refusedQuestion(messageId: string): boolean {
-    return this.#entries.some(({ change, error }) =>
-      error && change.type === "question" && change.message.id === messageId
-    );
-  }
-
   #ask(intent: Intent, { body, headers }: RequestOptions = {}): Promise<void> {
-    this.#remove(replacedBy(intent, this.#entries));
+    this.#outbox.removeReplacedBy(intent);
     return this.#send({ change: { ...intent, id: generateId() }, body, headers });
   }
 
@@ -320,10 +287,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   async #send(entry: Entry): Promise<void> {
     const { id } = entry.change;
     const { signal } = this.#start();
-    this.#entries.push(entry);
-    this.#own.set(id, entry);
-    this.#saved.save(entry);
-    this.#noteDelay(entry);
+    this.#outbox.add(entry);
     if ("message" in entry.change) this.#expiryError = undefined;
     this.#update();
     while (!signal.aborted && !entry.error) {
@@ -331,67 +295,24 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       // This page is about to take its orphaned question back.
       const isOpen = active.includes(id) ||
         chat.queue?.some((one) => one.id === id && one.isOrphaned);
-      if (!this.#entries.includes(entry) && (!isOpen || this.#lacksSpace())) return;
+      if (!this.#outbox.entries.includes(entry) && (!isOpen || this.#lacksSpace())) return;
       await this.#nextChange();
     }
-  }
-
-  /** If a change has to wait behind others, the token with which it is sent can't name its author. */
-  async #noteDelay(entry: Entry): Promise<void> {
-    const isStuck = this.#waitsForUser
-      ? !await currentToken(this.options.ursula.access.token)
-      : this.#isUnreachable && this.#nextEntry() !== entry;
-    if (isStuck) this.#saved.noteOutage();
   }
 
   #nextChange(): Promise<unknown> {
     return new Promise((resolve) => this.#changed.signal.addEventListener("abort", resolve));
   }
 
-  #remove(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#saved.forget(entry);
-    this.#entries = this.#entries.filter((entry) => !entries.includes(entry));
-  }
-
   #start(): AbortController {
     if (this.#running) return this.#running;
     const running = this.#running = new AbortController();
     this.#tools.reset();
-    this.#saved.watchLogouts(() => this.#dropUnsent(), running.signal);
+    this.#outbox.watchLogouts(running.signal);
     this.#follower.run(running.signal);
-    for (const entry of this.#entries) if (entry.isStored) this.#expect(entry, running.signal);
-    // Changes from before a reload are sent first.
-    const hasSaved = !this.#saved.isEmpty, restored = this.#restore(running.signal);
-    this.#waitsForUser = hasSaved;
-    if (hasSaved) restored.then(() => this.#sendAll(running.signal));
-    else this.#sendAll(running.signal);
+    this.#outbox.run(running.signal);
     this.#watchQueue(running.signal);
     return running;
-  }
-
-  /** After a logout, a retry would have the next user's token. */
-  #dropUnsent(): void {
-    this.#bodies.keepOnly([], []);
-    if (this.#entries.length === 0) return;
-    this.#remove(this.#entries);
-    this.#own.clear();
-    this.#request?.abort();
-    // Not at once: this may be part of a start, which an update would end while the chat is idle.
-    queueMicrotask(() => this.#update());
-  }
-
-  async #restore(signal: AbortSignal): Promise<void> {
-    for (let retries = 0; !signal.aborted; await pause(backoffMs(retries++), signal)) {
-      // The follower calls the same token function, and reports its error.
-      const saved = await this.#saved.restore(this.options.ursula.access).catch(() => undefined);
-      if (!saved) continue;
-      this.#waitsForUser = false;
-      const entries = saved.filter(({ change }) => !this.#own.has(change.id));
-      for (const entry of entries) this.#own.set(entry.change.id, entry);
-      this.#entries.unshift(...entries);
-      if (this.#bodies.restore() || entries.length > 0) this.#update();
-      return;
-    }
   }
 
   /** The process that has queued a message may be gone when it is due. */
@@ -409,65 +330,14 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const { chat } = this.#follower, due = dueIn(chat);
     const orphans = chat.queue?.filter(({ isOrphaned }) => isOrphaned) ?? [];
     if (due || chat.isRunning || orphans.length === 0) return due?.id;
-    const sender = await this.#sender();
-    return orphans.find((orphan) => orphan.sender === sender && this.#bodies.mayRevive(orphan))?.id;
-  }
-
-  #sender(): Promise<string> {
-    return senderOf(this.options.ursula.access, this.#id);
-  }
-
-  /** Returns who sends a change now. @throws {Error} if another user has made it */
-  async #senderFor(entry: Entry): Promise<string> {
-    const token = await currentToken(this.options.ursula.access.token);
-    if (token === undefined) this.#saved.noteOutage();
-    else this.#saved.noteToken(token);
-    if (this.#saved.isOthers(entry, token)) throw new Error(OTHER_USER);
-    return senderWith(token, this.#id);
-  }
-
-  async #post(entry: Entry, signal: AbortSignal): Promise<Receipt | undefined> {
-    // A stop asks no model, and must not wait for the token function.
-    const sender = entry.change.type === "stop" ? undefined : await this.#senderFor(entry);
-    const seen = "message" in entry.change ? this.#follower.chat.lost : undefined;
-    const lost = seen?.filter((one) => !isOthers(one.sender, sender)).map(({ id }) => id);
-    const { change } = entry, body = { ...await resolve(this.options.body), ...entry.body };
-    if ("message" in change && this.#entries.includes(entry)) this.#bodies.add(change.id, body);
-    const bodies = change.type === "check"
-      ? this.#bodies.forCheck(this.#follower.chat, sender)
-      : undefined;
-    const envelope = { stream: this.#stream, sender, lost, body, bodies };
-    return await post(envelope, entry, this.options, signal);
-  }
-
-  /** Posts a change, and shows it if the backend is silent. */
-  async #postWatched(entry: Entry, signal: AbortSignal): Promise<Receipt | undefined> {
-    const request = this.#request = new AbortController();
-    const unlink = platform.linkAbort(signal, request);
-    const slow = setTimeout(() => {
-      this.#isUnreachable = true;
-      this.#update();
-    }, SLOW_MS);
-    this.#abortAfterArrival(entry, request);
-    try {
-      return await this.#post(entry, request.signal);
-    } finally {
-      clearTimeout(slow);
-      unlink();
-      request.abort();
-    }
-  }
-
-  /** A connection can die between a request and its response. */
-  async #abortAfterArrival(entry: Entry, request: AbortController): Promise<void> {
-    while (!request.signal.aborted && this.#entries.includes(entry)) await this.#nextChange();
-    await pause(RECEIPT_MS, request.signal);
-    request.abort();
+    const sender = await this.#outbox.sender();
+    return orphans.find((orphan) =>
+      orphan.sender === sender && this.#outbox.bodies.mayRevive(orphan)
+    )?.id;
   }
 
   #endIfIdle(): void {
-    const isSending = this.#entries.some(({ isStored, error }) => !isStored && !error);
-    if (this.#listeners.size > 0 || isSending) return;
+    if (this.#listeners.size > 0 || this.#outbox.isSending) return;
     this.#running?.abort();
     this.#running = undefined;
     this.#wake();
@@ -479,81 +349,13 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     changed.abort();
   }
 
-  #nextEntry(): Entry | undefined {
-    return nextEntry(this.#follower.chat, this.#entries);
-  }
-
-  async #sendAll(signal: AbortSignal): Promise<void> {
-    for (let failures = 0; !signal.aborted;) {
-      const entry = this.#nextEntry();
-      if (!entry) {
-        await this.#nextChange();
-        continue;
-      }
-      const isDone = await this.#sendOnce(entry, signal);
-      if (entry.isStored) this.#expect(entry, signal);
-      this.#update();
-      failures = isDone ? 0 : failures + 1;
-      if (!isDone) await pause(backoffMs(failures - 1), signal);
-    }
-  }
-
-  /** Returns false if it has to be sent again. */
-  async #sendOnce(entry: Entry, signal: AbortSignal): Promise<boolean> {
-    const { change } = entry, { type } = change;
-    try {
-      const receipt = await this.#postWatched(entry, signal);
-      const hasArrived = !this.#entries.includes(entry);
-      this.#isUnreachable = !receipt && !hasArrived;
-      if (this.#isUnreachable) this.#saved.noteOutage();
-      if (!receipt && hasArrived) return true;
-      if (!receipt || receipt.result === "busy") return false;
-      this.#saved.forget(entry);
-      // Retention may have deleted what this page still shows.
-      if (receipt.result === "outdated" && type !== "stop") this.#follower.readAgain();
-      if (receipt.result === "stored") entry.isStored = true;
-      else if (change.type === "edit" && !change.resends) throw new Error(OUTDATED);
-      else this.#remove([entry]);
-    } catch (error) {
-      this.#isUnreachable = false;
-      // The log shows that another request with this change was accepted.
-      if (!this.#entries.includes(entry)) return true;
-      entry.error = errorOf(error);
-      this.#saved.noteRefusal(entry);
-      // The user may have to log in again, and shouldn't have to type the message again.
-      if (!("message" in entry.change)) this.#saved.forget(entry);
-      this.#call(this.options.onError, entry.error);
-    }
-    return true;
-  }
-
-  /**
-   * Ends the wait for a stored change that the log doesn't have: a restore has lost it, or the page
-   * reads a standby that never got it. It isn't sent again by itself, which would undo a deletion.
-   */
-  async #expect(entry: Entry, signal: AbortSignal): Promise<void> {
-    const isMissing = () => !signal.aborted && this.#entries.includes(entry);
-    this.#follower.expect();
-    await pause(ARRIVAL_MS, signal);
-    if (isMissing()) await this.#follower.readAgain();
-    if (!isMissing()) return;
-    const { type } = entry.change;
-    if (type === "question" || type === "edit") {
-      entry.isStored = false;
-      entry.error = new Error(LOST);
-      this.#call(this.options.onError, entry.error);
-    } else this.#remove([entry]);
-    if (type === "output") this.#tools.reset();
-    this.#update();
-  }
-
   async #check(seen: string): Promise<void> {
     if (!this.#running) return;
     const change = { type: "check", seen, id: generateId() } as const;
     const { chat } = this.#follower, awaited = awaitedIn(chat);
-    const error = await this.#post({ change }, this.#running.signal)
+    const error = await this.#outbox.post({ change }, this.#running.signal)
       .then((receipt) => {
-        if (receipt) this.#bodies.noteCheck(chat);
+        if (receipt) this.#outbox.bodies.noteCheck(chat);
         // Retention may have deleted what this page waits for.
         if (receipt?.result === "outdated") this.#follower.readAgain();
         return undefined;
@@ -572,7 +374,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   async #awaitsOwn(chat: Conversation): Promise<boolean> {
     const awaited = chat.isRunning ? chat.attempt : dueIn(chat);
     if (!awaited) return false;
-    return this.#own.has(awaited.id) || awaited.sender === await this.#sender();
+    return this.#outbox.own.has(awaited.id) || awaited.sender === await this.#outbox.sender();
   }
 
   /** Whether the chat can't go on until its user deletes something. The log can't say so. */
@@ -585,13 +387,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     // An older copy of the log can wait for an output again.
     if (losses !== this.#losses) this.#tools.reset();
     this.#losses = losses;
-    this.#remove(this.#entries.filter(({ change }) => {
-      if (change.type !== "stop") return chat.changes.includes(change.id);
-      return chat.changes.includes(change.seen) && !hasToWait(chat, change) &&
-        !(chat.isRunning && chat.attempt?.id === change.seen);
-    }));
+    this.#outbox.removeArrived(chat);
     this.#reportExpired(chat);
-    if (isLoaded) this.#bodies.keepOnly(chat.queue ?? [], this.#entries);
+    if (isLoaded) this.#outbox.bodies.keepOnly(chat.queue ?? [], this.#outbox.entries);
     if (!this.#checked || this.#checked !== awaitedIn(chat)) this.#checkError = undefined;
     const prediction = this.#predict();
     this.#view = this.#viewOf(prediction);
@@ -608,25 +406,14 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#expired = new Set(lost.map(({ id }) => id));
     if (added.length === 0) return;
     const error = new Error(EXPIRED);
-    for (const { id } of added) {
-      const entry = this.#own.get(id);
-      if (!entry || !("message" in entry.change)) continue;
-      const change = {
-        type: "question",
-        id,
-        message: entry.change.message,
-        follows: null,
-      } as const;
-      this.#remove([entry]);
-      this.#entries.push({ change, body: entry.body, headers: entry.headers, error });
-    }
+    for (const { id } of added) this.#outbox.keepForRetry(id, error);
     const show = () => {
       this.#expiryError = error;
       return this.#call(this.options.onError, error);
     };
     if (!this.#view.isLoading || !added.every(({ sender }) => isUser(sender))) return show();
     // A page that opens later only shows the losses of its own user.
-    this.#sender().then((own) => {
+    this.#outbox.sender().then((own) => {
       if (added.every(({ sender }) => isOthers(sender, own))) return;
       show();
       this.#update();
@@ -637,7 +424,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const { answer, chat: stored, error: readError, isLoaded, waiting } = this.#follower;
     // The log may be about to show that a message from an earlier run has arrived.
     const isReading = !isLoaded && !readError && !waiting;
-    const failed = this.#entries.find(({ error, isLeftOver }) =>
+    const failed = this.#outbox.entries.find(({ error, isLeftOver }) =>
       error && !(isLeftOver && isReading)
     );
     const error = failed?.error ?? this.#checkError ??
@@ -646,7 +433,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const isStreaming = active[0] === stored.attempt?.id && answer && isVisible(answer);
     const idle = error ? "error" : "ready";
     return {
-      ...messagesInView<M>(chat, this.#entries),
+      ...messagesInView<M>(chat, this.#outbox.entries),
       status: active.length === 0 || this.#lacksSpace()
         ? idle
         : isStreaming
@@ -657,8 +444,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       truncated: chat.truncated,
       isLoading: !isLoaded && !readError,
       waiting,
-      isReconnecting: waiting !== undefined ||
-        (this.#isUnreachable && this.#nextEntry() !== undefined),
+      isReconnecting: waiting !== undefined || this.#outbox.isReconnecting,
     };
   }
 
@@ -688,19 +474,21 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #runTools({ chat, active }: Prediction): void {
     const { signal } = this.#running ?? {};
     if (!signal || active.length > 0 || !this.options.onToolCall) return;
-    this.#tools.schedule(chat, this.#own.has(chat.attempt?.id ?? ""), signal);
+    this.#tools.schedule(chat, this.#outbox.own.has(chat.attempt?.id ?? ""), signal);
   }
 
   async #runTool(toolCall: ToolCall, seen: string): Promise<void> {
     // The output would continue another user's answer with this user's request.
     const { sender } = this.#follower.chat.attempt ?? {};
-    if (!this.#own.has(seen) && isUser(sender) && sender !== await this.#sender()) return;
+    if (!this.#outbox.own.has(seen) && isUser(sender) && sender !== await this.#outbox.sender()) {
+      return;
+    }
     if (this.#listeners.size === 0) return;
     try {
       await this.options.onToolCall?.({ toolCall } as never);
     } catch (error) {
       const { toolCallId } = toolCall, errorText = errorOf(error).message;
-      this.#ask({ type: "output", toolCallId, errorText, seen }, this.#own.get(seen));
+      this.#ask({ type: "output", toolCallId, errorText, seen }, this.#outbox.own.get(seen));
     }
   }
 
@@ -713,8 +501,4 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 /** Names the running attempt, or the queued message that is due. */
 function awaitedIn(chat: Conversation): string | undefined {
   return chat.isRunning ? chat.attempt?.key : dueIn(chat)?.id;
-}
-
-function errorOf(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
 }
