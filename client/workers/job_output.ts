@@ -1,6 +1,22 @@
 /**
  * The output for the events of one claimed stream.
  *
+ * An output records which events of the input it has results for: those from `since` to `end`.
+ * `open()` compares that with `offset`, where the next event begins:
+ *
+ * ```
+ * input    ─────────────┬──────────────────────┬─────────────►
+ * results             since ═════════════════ end
+ * offset is   before    │       between        │   at or after
+ * then        refuse    │     skip to end      │   run the event
+ * ```
+ *
+ * New results keep `since`, so that the range grows. If there are none yet, or another subscription's
+ * end before `offset`, the range begins anew at the claim's `acked_offset`.
+ *
+ * Offsets compare as strings, so `""` comes before all others. As `since`, it is the input's start, or
+ * unknown. As `end`, it means that there are no results.
+ *
  * @module
  */
 
