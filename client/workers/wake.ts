@@ -78,8 +78,11 @@ export function wakeOf(held: HeldClaim, loss?: UrsulaError): Wake {
     if (loss) reportTo(options, loss);
     // `process()` promises all events of its claim.
     const takesTurns = !!held.takesTurns && processor.isPerEvent;
-    const { failure } = await new ClaimRun({ ...held, takesTurns }, processor, options).run();
-    if (failure) throw failure.reason;
+    const outcome = await new ClaimRun({ ...held, takesTurns }, processor, options).run();
+    const { eventError } = outcome;
+    // A handler's own error comes before that of the acknowledgement.
+    if (outcome.kind !== "acknowledged" && eventError?.kind !== "failed") throw outcome.reason;
+    if (eventError) throw eventError.reason;
   }
 
   return {
