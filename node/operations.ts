@@ -1,6 +1,6 @@
 import { type Clock, messageOf, type Random } from "../io/mod.ts";
 import type { Operation } from "../protocol/mod.ts";
-import { newId } from "./formation/store.ts";
+import { newId } from "./formation/node_data.ts";
 
 /** How long an operation is remembered after its end. */
 const REMEMBERED_MS = 3_600_000;

@@ -1,6 +1,6 @@
 import type { Versions } from "../peer/mod.ts";
 import type { ColdSetup, ShardHooks, ShardSetup } from "../shard/mod.ts";
-import type { Store } from "./formation/store.ts";
+import type { NodeData } from "./formation/node_data.ts";
 import type { Io, ShardRuntime } from "./runtime.ts";
 
 /**
@@ -20,7 +20,7 @@ export interface Probe {
   readonly tuneShard: (setup: ShardSetup) => ShardSetup;
   readonly hooks: Pick<ShardHooks, "onGroup" | "onState" | "onLog">;
   /** Called once the data directory is open, and again if it turns out to be an old copy. */
-  readonly onOpen: (store: Store) => void;
+  readonly onOpen: (nodeData: NodeData) => void;
   /** Called once the shard runs, before clients can reach it. */
   readonly onStarted: (runtime: ShardRuntime) => void;
   /** Called once clients can reach the shard. */

@@ -107,7 +107,7 @@ Deno.test("a connection ends after 2 s without data, on either side", async () =
   }
 });
 
-Deno.test("a node notices that a peer has lost power, and learns its new store", async () => {
+Deno.test("a node notices that a peer has lost power, and learns its new data directory", async () => {
   const planes = new TestPlanes();
   const [one] = await planes.pair();
   planes.network.kill(2, { silent: true });
@@ -118,23 +118,23 @@ Deno.test("a node notices that a peer has lost power, and learns its new store",
   assert.equal(one.plane.peer(2)?.storeId, "another");
 });
 
-Deno.test("a peer with a new store ends the connections of the old one", async () => {
+Deno.test("a peer with a new data directory ends the connections of the old one", async () => {
   for (const isSending of [false, true]) {
     const planes = new TestPlanes();
     const [one] = await planes.pair();
     // The node restarts so fast that the old connections still seem to exist.
     planes.network.kill(2, { silent: true });
     const two = await planes.start(2, { storeId: "another" });
-    const stores: (string | undefined)[] = [];
+    const storeIds: (string | undefined)[] = [];
     for (let count = 0; count < 300; count++) {
-      const store = one.plane.peer(2)?.storeId;
-      if (stores.at(-1) !== store) stores.push(store);
-      if (isSending) one.plane.send(2, "bulk", 1, [bytesOf(`${store}`)]);
+      const storeId = one.plane.peer(2)?.storeId;
+      if (storeIds.at(-1) !== storeId) storeIds.push(storeId);
+      if (isSending) one.plane.send(2, "bulk", 1, [bytesOf(`${storeId}`)]);
       await planes.run(0.1);
     }
-    assert.deepEqual(stores, ["store-2", undefined, "another"]);
+    assert.deepEqual(storeIds, ["store-2", undefined, "another"]);
     assert.equal(two.messages.length > 100, isSending);
-    // The new store got no messages for the old one.
+    // The new data directory got no messages for the old one.
     assert.ok(two.messages.every(({ bytes }) => textOf(bytes) === "another"));
     assert.equal(planes.network.connectionsOf(1), 2);
   }

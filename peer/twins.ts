@@ -24,9 +24,9 @@ type Sighting = Pick<PeerInfo, "storeId" | "remote">;
 interface StoreHistory {
   readonly last: Sighting;
   readonly before: Sighting | undefined;
-  /** How many times in a row the node has switched back to its previous store. */
+  /** How many times in a row the node has switched back to its previous store id. */
   readonly returns: number;
-  /** When the store changed last, on the monotonic clock. */
+  /** When the store id changed last, on the monotonic clock. */
   readonly changedMs: number;
 }
 

@@ -173,7 +173,7 @@ export interface PeerPlaneOptions {
    * @default none
    */
   readonly unordered?: readonly PeerKind[];
-  /** Called when a peer connects, disconnects, or changes its store or formation. */
+  /** Called when a peer connects, disconnects, or changes its store id or formation. */
   readonly onPeer?: (nodeId: number) => void;
   /**
    * If set, only guests can connect. Other nodes are reported here once they have proven the secret,

@@ -1,6 +1,6 @@
 /**
- * Ids of Raft members. An id contains the node *and* its store. So a node that has lost its data is
- * a different member, and can't vote a second time in the same term.
+ * Ids of Raft members. An id contains the node *and* its data directory. So a node that has lost
+ * its data is a different member, and can't vote a second time in the same term.
  *
  * @module
  */
@@ -18,16 +18,17 @@ export function nodeOf(member: string): number {
 }
 
 /** Returns the store id in a member id. */
-export function storeOf(member: string): string {
+export function storeIdOf(member: string): string {
   return member.slice(member.indexOf(".") + 1);
 }
 
-/** A store that replaces another one has the id `NEW-for-OLD`. This is the separator. */
+/** A data directory that replaces another one has the id `NEW-for-OLD`. This is the separator. */
 const REPLACES = "-for-";
 
 /**
- * Returns the id for a store that replaces `storeId`, whose data the node can't use any more. It
- * contains the old id, so that the leaders of its groups know that the old member won't return.
+ * Returns the id for a data directory that replaces `storeId`, whose data the node can't use any
+ * more. It contains the old id, so that the leaders of its groups know that the old member won't
+ * return.
  *
  * @param id a new id without `-`
  */
@@ -43,7 +44,7 @@ export function hasReplaced(member: string): boolean {
 
 /** Whether `member` is the replacement of `other` on the same node. */
 export function replaces(member: string, other: string): boolean {
-  const [, replaced] = storeOf(member).split(REPLACES);
-  const [own] = storeOf(other).split(REPLACES);
+  const [, replaced] = storeIdOf(member).split(REPLACES);
+  const [own] = storeIdOf(other).split(REPLACES);
   return replaced !== undefined && replaced === own && nodeOf(member) === nodeOf(other);
 }

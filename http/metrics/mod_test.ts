@@ -147,7 +147,7 @@ Deno.test("metricsText() counts groups by their problems", () => {
   assert.deepEqual(leaders, [2, 0, 1, 2]);
 });
 
-Deno.test("metricsText() counts other stores and connected ones", () => {
+Deno.test("metricsText() counts other data directories and connected ones", () => {
   const groups = [groupFacts(), groupFacts({ id: 1, learners: ["4.d"] })];
   const families = readMetrics(textOf(nodeFacts([shardFacts({ groups })])));
   const value = (name: string) => families.get(name)?.samples[0]?.value;

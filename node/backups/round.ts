@@ -3,7 +3,7 @@ import type { BackupGroup, BackupManifest } from "../../protocol/mod.ts";
 import type { BackupStep } from "../../shard/mod.ts";
 import { filesOf, tablePartOf } from "../../storage/backups/mod.ts";
 import { unlessAborted } from "../../storage/cold/mod.ts";
-import { newId } from "../formation/store.ts";
+import { newId } from "../formation/node_data.ts";
 import type { BackupParts } from "./make_backup.ts";
 import { RoundSavepoints, SavepointLost } from "./savepoints.ts";
 import type { SharedFiles } from "./shared_files.ts";

@@ -23,7 +23,7 @@ import {
 } from "../../storage/cold/mod.ts";
 import { COLD_FOLDER, lockDirectory } from "../../storage/identity.ts";
 import type { Config } from "../config/mod.ts";
-import type { Store } from "../formation/store.ts";
+import type { NodeData } from "../formation/node_data.ts";
 import type { Log } from "../log.ts";
 
 /** The options of the cold tier. */
@@ -178,7 +178,7 @@ export function moveTargetOf(config: NodeColdConfig): ColdBackend | undefined {
  */
 export async function prepareMove(
   config: NodeColdConfig,
-  { record, hasStarted, isMoving }: Pick<Store, "record" | "hasStarted" | "isMoving">,
+  { record, hasStarted, isMoving }: Pick<NodeData, "record" | "hasStarted" | "isMoving">,
   io: NodeColdIo,
   log: Log,
 ): Promise<void> {
@@ -210,25 +210,25 @@ function aboutTarget(message: string): string {
  * What each shard needs to know about the cold tier; undefined for `none`. Limits for the whole
  * node are divided among the shards that have groups.
  *
- * @param store must belong to a formation
+ * @param nodeData must belong to a formation
  * @param process id of this process for the other users of a shared store
  */
 export function coldSetupOf(
   config: NodeColdConfig & RolesConfig,
-  store: Pick<Store, "record" | "journalCount" | "lives" | "isMarked">,
+  nodeData: Pick<NodeData, "record" | "journalCount" | "lives" | "isMarked">,
   process?: string,
 ): ColdSetup | undefined {
   const backend = coldBackendOf(config);
   if (backend === undefined) return undefined;
-  if (store.record === undefined) {
+  if (nodeData.record === undefined) {
     throw new Error("invariant: a node without a formation has no cold objects");
   }
-  const shards = ownersOf(config, store.journalCount);
+  const shards = ownersOf(config, nodeData.journalCount);
   const to = moveTargetOf(config);
   return {
     backend,
     ...to && { move: { to, id: coldStoreOf(config), groupCount: config.raftGroupCount ?? 1 } },
-    formation: store.record.id,
+    formation: nodeData.record.id,
     flushIntervalMs: config.coldFlushIntervalMs,
     flushMinHotBytes: config.coldFlushMinHotBytes,
     flushMaxBytes: config.coldFlushMaxBytes,
@@ -238,7 +238,7 @@ export function coldSetupOf(
     ...config.eraseIntervalMs && { eraseMs: config.eraseIntervalMs },
     cacheBytesMax: Math.floor(config.coldCacheBytes / shards),
     ...(backend.kind === "s3" && process !== undefined &&
-      { presence: { process, past: store.lives, isMarked: store.isMarked } }),
+      { presence: { process, past: nodeData.lives, isMarked: nodeData.isMarked } }),
   };
 }
 
@@ -257,12 +257,12 @@ export function erasedWithinMs(config: Config): number | undefined {
   return ownMs + backupsMs + LIVES_TIMING.rememberedMs;
 }
 
-/** What each shard needs to know about backups. @param store must belong to a formation */
+/** What each shard needs to know about backups. @param nodeData must belong to a formation */
 export function backupSetupOf(
   config:
     & Pick<Config, "clusterId" | "backupIntervalMs">
     & Partial<Pick<Config, "backupRetentionMs">>,
-  { record }: Pick<Store, "record">,
+  { record }: Pick<NodeData, "record">,
   version: string,
 ): BackupSetup | undefined {
   const { clusterId, backupIntervalMs: intervalMs, backupRetentionMs: retentionMs } = config;
@@ -283,22 +283,22 @@ export function backupSetupOf(
  */
 export async function prepareCold(
   config: NodeColdConfig,
-  store: Pick<Store, "record" | "storeId" | "directory" | "hasStarted">,
+  nodeData: Pick<NodeData, "record" | "storeId" | "directory" | "hasStarted">,
   io: NodeColdIo,
   log: Log,
 ): Promise<DiskLock | undefined> {
   const backend = coldBackendOf(config);
-  if (backend?.kind === "fs") return await prepareFolder(backend.root, store.directory, io, log);
+  if (backend?.kind === "fs") return await prepareFolder(backend.root, nodeData.directory, io, log);
   if (backend?.kind === "s3") {
     const cold = await openColdStore({ ...backend, repeatMsMax: REPEAT_MS_MAX }, io);
     try {
-      const prefix = formationPrefix(store.record?.id ?? store.storeId);
+      const prefix = formationPrefix(nodeData.record?.id ?? nodeData.storeId);
       await within(cold, io.clock, RESPONSE_MS_MAX, async (signal) => {
         for await (const _key of cold.list(prefix, signal)) break;
       });
     } catch (reason) {
       if (!(reason instanceof ColdError)) throw reason;
-      if (reason.kind !== "unavailable" && !store.hasStarted) throw reason;
+      if (reason.kind !== "unavailable" && !nodeData.hasStarted) throw reason;
       log(
         "warn",
         `${reason.message}; starting anyway, but data in cold storage is not available yet`,
@@ -356,7 +356,7 @@ function idOf({ coldBackend, coldRoot, coldS3Bucket }: NodeColdConfig): string {
 /** Returns the objects' location for display; undefined if objects don't outlive the node. */
 export function coldLocationOf(
   { coldBackend, coldRoot, coldS3Bucket }: NodeColdConfig,
-  { record }: Pick<Store, "record">,
+  { record }: Pick<NodeData, "record">,
 ): string | undefined {
   if (record === undefined || coldBackend === "none" || coldBackend === "memory") return undefined;
   if (coldBackend !== "s3") return `${coldRoot}/${record.id}/`;

@@ -12,7 +12,7 @@ import { coldLocationOf, coldSetupOf, coldStoreOf, prepareCold, prepareMove } fr
 import { configFromInput, type ConfigInput } from "../config/mod.ts";
 
 const FORMATION = "f0f0f0f0f0f0f0f0";
-const STORE = {
+const NODE_DATA = {
   directory: "/data",
   storeId: "5105",
   journalCount: 4,
@@ -34,7 +34,7 @@ function machine() {
 }
 
 Deno.test("coldSetupOf() tells a shard its share, and the whole formation", () => {
-  const setup = coldSetupOf(configOf({ cores: 16, coldCacheBytes: 32 << 20 }), STORE);
+  const setup = coldSetupOf(configOf({ cores: 16, coldCacheBytes: 32 << 20 }), NODE_DATA);
   assert.deepEqual(setup, {
     backend: { kind: "fs", root: "/data/cold" },
     formation: FORMATION,
@@ -51,7 +51,7 @@ Deno.test("coldSetupOf() tells a shard its share, and the whole formation", () =
 Deno.test("coldSetupOf() shares out to the shards that have groups", () => {
   const of = (cores: number, journalCount: number) => {
     const config = configOf({ cores, coldFlushMaxConcurrency: 6, coldCacheBytes: 12 << 20 });
-    const setup = coldSetupOf(config, { ...STORE, journalCount });
+    const setup = coldSetupOf(config, { ...NODE_DATA, journalCount });
     return [setup?.flushesMax, setup?.cacheBytesMax];
   };
   assert.deepEqual(of(1, 4), [6, 12 << 20]);
@@ -62,8 +62,8 @@ Deno.test("coldSetupOf() shares out to the shards that have groups", () => {
 });
 
 Deno.test("coldSetupOf() names the backend, which none has not", () => {
-  assert.equal(coldSetupOf(configOf({ coldBackend: "none" }), STORE), undefined);
-  const memory = coldSetupOf(configOf({ raftMemory: true }), STORE);
+  assert.equal(coldSetupOf(configOf({ coldBackend: "none" }), NODE_DATA), undefined);
+  const memory = coldSetupOf(configOf({ raftMemory: true }), NODE_DATA);
   assert.deepEqual(memory?.backend, { kind: "memory" });
   const s3 = coldSetupOf(
     configOf({
@@ -74,7 +74,7 @@ Deno.test("coldSetupOf() names the backend, which none has not", () => {
       coldS3AccessKeyId: "who",
       coldS3SecretAccessKey: "hush",
     }),
-    STORE,
+    NODE_DATA,
   );
   assert.deepEqual(structuredClone(s3?.backend), {
     kind: "s3",
@@ -93,7 +93,7 @@ Deno.test("coldSetupOf() names the backend, which none has not", () => {
 
 Deno.test("coldLocationOf() says where to look for objects, where they outlive the node", () => {
   const s3 = { coldBackend: "s3", coldS3Bucket: "objects" } as const;
-  const place = (input: ConfigInput) => coldLocationOf(configOf(input), STORE);
+  const place = (input: ConfigInput) => coldLocationOf(configOf(input), NODE_DATA);
   assert.equal(place({}), `/data/cold/${FORMATION}/`);
   assert.equal(place({ coldRoot: "C:/cold" }), `C:/cold/${FORMATION}/`);
   assert.equal(place(s3), `s3://objects/${FORMATION}/`);
@@ -107,19 +107,19 @@ Deno.test("prepareCold() sweeps what a crash left on its way, and says so", asyn
   await prepareColdFolder(io.disk, "/data/cold");
   const file = await io.disk.open("/data/cold/.incoming/00ff", { create: true });
   file.close();
-  const lock = await prepareCold(configOf({}), STORE, io, log);
+  const lock = await prepareCold(configOf({}), NODE_DATA, io, log);
   assert.deepEqual(await io.disk.list("/data/cold/.incoming"), []);
   assert.deepEqual(lines, ["info: /data/cold: removed 1 incomplete files that a crash left"]);
   lock?.release();
-  (await prepareCold(configOf({}), STORE, io, log))?.release();
+  (await prepareCold(configOf({}), NODE_DATA, io, log))?.release();
   assert.equal(lines.length, 1);
 });
 
 Deno.test("prepareCold() keeps a second node off its folder, until it is given back", async () => {
   const { io, log } = machine();
-  const first = await prepareCold(configOf({ coldRoot: "/shared" }), STORE, io, log);
+  const first = await prepareCold(configOf({ coldRoot: "/shared" }), NODE_DATA, io, log);
   const second = configOf({ dataDir: "/other", coldRoot: "/shared" });
-  const other = { ...STORE, directory: "/other" };
+  const other = { ...NODE_DATA, directory: "/other" };
   await assert.rejects(
     prepareCold(second, other, io, log),
     /^DiskError: \/shared: another process uses this folder of cold objects; stop it, or/,
@@ -133,11 +133,11 @@ Deno.test("prepareCold() puts no objects around a data directory", async () => {
   for (const [dataDir, coldRoot] of [["/data", "/data"], ["/data/node", "/data"]] as const) {
     const config = configOf({ dataDir, coldRoot });
     await assert.rejects(
-      prepareCold(config, { ...STORE, directory: dataDir }, io, log),
+      prepareCold(config, { ...NODE_DATA, directory: dataDir }, io, log),
       /folder for cold objects cannot contain the data directory/,
     );
   }
-  (await prepareCold(configOf({ coldRoot: "/data2" }), STORE, io, log))?.release();
+  (await prepareCold(configOf({ coldRoot: "/data2" }), NODE_DATA, io, log))?.release();
 });
 
 async function withBucket(work: (input: ConfigInput, server: S3Server) => Promise<void>) {
@@ -156,13 +156,13 @@ async function withBucket(work: (input: ConfigInput, server: S3Server) => Promis
   }
 }
 
-async function onMachine(input: ConfigInput, store = STORE): Promise<string[]> {
+async function onMachine(input: ConfigInput, nodeData = NODE_DATA): Promise<string[]> {
   const clock = new SystemClock();
   const lines: string[] = [];
   const log = (level: string, line: string) => void lines.push(`${level}: ${line}`);
   const io = { clock, random: systemRandom, disk: systemDisk };
   try {
-    assert.equal(await prepareCold(configOf(input), store, io, log), undefined);
+    assert.equal(await prepareCold(configOf(input), nodeData, io, log), undefined);
     return lines;
   } finally {
     clock.close();
@@ -205,7 +205,7 @@ Deno.test("prepareCold() fails on a new node that the store refuses, and goes on
     [503, "SlowDown"],
   ] as const;
   for ([status, code] of refusals) {
-    const [line, ...more] = await onMachine(input, { ...STORE, hasStarted: true });
+    const [line, ...more] = await onMachine(input, { ...NODE_DATA, hasStarted: true });
     assert.match(line ?? "", new RegExp(`^warn: s3://objects.*${code}.*; starting anyway`));
     assert.deepEqual(more, []);
   }
@@ -267,7 +267,7 @@ Deno.test("coldSetupOf() gives the target of a move its own encryption and style
     ],
   ];
   for (const [input, expected] of rows) {
-    const to = coldSetupOf(configOf({ ...FROM_KMS, ...input }), STORE)?.move?.to;
+    const to = coldSetupOf(configOf({ ...FROM_KMS, ...input }), NODE_DATA)?.move?.to;
     assert.ok(to?.kind === "s3");
     assert.equal([to.addressingStyle, to.encryption, to.encryptionKey].join(" ").trim(), expected);
   }
@@ -282,9 +282,9 @@ Deno.test("prepareMove() sends no KMS key to another store, and names the target
   const { lines, log } = machine();
   const clock = new SystemClock();
   const config = configOf({ ...FROM_KMS, coldMoveEndpoint: target.endpoint });
-  const store = { ...STORE, hasStarted: true, isMoving: false };
+  const nodeData = { ...NODE_DATA, hasStarted: true, isMoving: false };
   const prepare = () =>
-    prepareMove(config, store, { clock, disk: systemDisk, random: systemRandom }, log);
+    prepareMove(config, nodeData, { clock, disk: systemDisk, random: systemRandom }, log);
   try {
     await prepare();
     assert.match(lines.join(), /^warn: .*--cold-move-encryption-key$/);

@@ -15,7 +15,7 @@ import {
   writeMark,
 } from "../../storage/cold/mod.ts";
 import { type Config, isAlone } from "../config/mod.ts";
-import type { Store } from "../formation/store.ts";
+import type { NodeData } from "../formation/node_data.ts";
 import { Recovery } from "../recovery/recovery.ts";
 import type { Io } from "../runtime.ts";
 import { coldBackendOf } from "./cold.ts";
@@ -33,7 +33,7 @@ export class SharedStore {
   readonly claim: StoreClaim;
   readonly recovery: Recovery | undefined;
   readonly cold: ColdStore;
-  readonly #store: Store;
+  readonly #nodeData: NodeData;
   readonly #clock: Clock;
   readonly #log: LogLine;
   #presence: Presence | undefined;
@@ -46,16 +46,16 @@ export class SharedStore {
 
   private constructor(
     config: Config,
-    store: Store,
+    nodeData: NodeData,
     cold: ColdStore,
     clock: Clock,
     log: LogLine,
     recovery: Recovery | undefined,
   ) {
     this.recovery = recovery;
-    this.claim = new StoreClaim({ config, store, cold, clock, log, recovery });
+    this.claim = new StoreClaim({ config, nodeData, cold, clock, log, recovery });
     this.cold = cold;
-    this.#store = store;
+    this.#nodeData = nodeData;
     this.#clock = clock;
     this.#log = log;
   }
@@ -63,15 +63,15 @@ export class SharedStore {
   /** Opens the store; undefined if each node has its own, or there is none. */
   static async open(
     config: Config,
-    store: Store,
+    nodeData: NodeData,
     io: Io,
     log: LogLine,
   ): Promise<SharedStore | undefined> {
     const backend = coldBackendOf(config);
     if (backend?.kind !== "s3") return undefined;
     const cold = await openColdStore(backend, io);
-    const recovery = Recovery.of({ config, store, shared: cold, io, log });
-    return new SharedStore(config, store, cold, io.clock, log, recovery);
+    const recovery = Recovery.of({ config, nodeData, shared: cold, io, log });
+    return new SharedStore(config, nodeData, cold, io.clock, log, recovery);
   }
 
   /**
@@ -87,7 +87,7 @@ export class SharedStore {
   ): Promise<void> {
     if (presence === undefined) return;
     const { process, past, timing } = presence;
-    const belongsTo = (lives: readonly string[]) => this.#store.livedIn(lives);
+    const belongsTo = (lives: readonly string[]) => this.#nodeData.livedIn(lives);
     const onShown = async () => {
       this.#warnOnce();
       await this.claim.adopt();
@@ -161,8 +161,8 @@ export interface StoreClaimOptions {
     | "cluster"
     | "coldMoveTo"
   >;
-  readonly store: Pick<
-    Store,
+  readonly nodeData: Pick<
+    NodeData,
     "record" | "founders" | "hasStarted" | "isMarked" | "marked" | "isMoving"
   >;
   /** A store that all nodes share. */
@@ -217,7 +217,8 @@ class StoreClaim {
       this.#problem = await this.#within((signal) => this.#claim(peers, signal));
     } catch (reason) {
       if (!(reason instanceof ColdError)) throw reason;
-      const { config: { raftMemory, coldMoveTo }, store: { hasStarted, isMoving } } = this.#options;
+      const { config: { raftMemory, coldMoveTo }, nodeData: { hasStarted, isMoving } } =
+        this.#options;
       // The last run was moving objects to another store, and `--cold-move-to` is now unset.
       // Only the store can confirm that the move is complete, so don't start without it.
       if (isMoving && coldMoveTo === undefined) throw reason;
@@ -232,8 +233,8 @@ class StoreClaim {
    * @throws Error like {@linkcode StoreClaim.check}
    */
   async settle(peers: () => readonly string[]): Promise<void> {
-    const { clock, log, store } = this.#options;
-    if (store.hasStarted) return;
+    const { clock, log, nodeData } = this.#options;
+    if (nodeData.hasStarted) return;
     const beganMs = clock.monotonicMs();
     for (;;) {
       await this.check(peers());
@@ -263,14 +264,14 @@ class StoreClaim {
   }
 
   async #olderData(): Promise<FormationProblem | undefined> {
-    const { config: { clusterId, newCluster = "" }, cold, store, recovery } = this.#options;
+    const { config: { clusterId, newCluster = "" }, cold, nodeData, recovery } = this.#options;
     const replaced = newCluster.split(",");
     try {
       const reason = await recovery?.whyNot();
       if (reason !== undefined) return { reason };
       const found = await this.#within((signal) => clustersIn(cold, clusterId, signal));
       const older = found.filter(({ formation: id }) =>
-        id !== store.record?.id && id !== recovery?.formation && !replaced.includes(id)
+        id !== nodeData.record?.id && id !== recovery?.formation && !replaced.includes(id)
       );
       if (older.length === 0) return undefined;
       const ids = older.map(({ formation }) => formation).join(",");
@@ -304,7 +305,7 @@ class StoreClaim {
    * all shards have started.
    */
   async adopt(): Promise<void> {
-    const { cold, config: { cluster }, store: { isMarked, record } } = this.#options;
+    const { cold, config: { cluster }, nodeData: { isMarked, record } } = this.#options;
     if (isMarked || record === undefined) return;
     try {
       await this.#within(async (signal) => {
@@ -330,12 +331,12 @@ class StoreClaim {
     peers: readonly string[],
     signal: AbortSignal,
   ): Promise<FormationProblem | undefined> {
-    const { config, cold, store } = this.#options;
+    const { config, cold, nodeData } = this.#options;
     const { clusterId, cluster } = config;
-    const { record, hasStarted, isMarked, isMoving } = store;
+    const { record, hasStarted, isMarked, isMoving } = nodeData;
     if (record === undefined) return undefined;
     const owner = await markedFor(cold, record.id, signal);
-    if (owner === clusterId) return void await store.marked();
+    if (owner === clusterId) return void await nodeData.marked();
     const place = `${cold.name}/${record.id}`;
     if (owner !== undefined) {
       throw new Error(`${place} belongs to the cluster ${owner}, not to ${clusterId}`);
@@ -377,25 +378,25 @@ class StoreClaim {
 
   /** Whether this node has to write the marker file (`cluster.json`) for a new cluster. */
   get #mayBegin(): boolean {
-    const { config: { cluster, nodeId }, store: { founders, hasStarted } } = this.#options;
+    const { config: { cluster, nodeId }, nodeData: { founders, hasStarted } } = this.#options;
     const ids = cluster.peers.map((peer) => peer.nodeId);
     return !hasStarted && founders.length > 0 && Math.min(nodeId, ...ids) === nodeId;
   }
 
   /** Whether other nodes of the cluster use this store. True while none is connected. */
   async #showsPeers(processes: readonly string[], signal: AbortSignal): Promise<boolean> {
-    const { cold, store: { record } } = this.#options;
+    const { cold, nodeData: { record } } = this.#options;
     if (record === undefined || processes.length === 0) return true;
     const lives = await readLives(cold, record.id, signal);
     return lives.some((life) => processes.some((process) => life.processes.has(process)));
   }
 
   async #write(): Promise<void> {
-    const { config, cold, store } = this.#options;
+    const { config, cold, nodeData } = this.#options;
     const { clusterId, raftGroupCount: groupCount, raftMemory } = config;
-    if (store.record === undefined) return;
-    await writeMark(cold, store.record.id, { clusterId, groupCount }, !raftMemory);
-    await store.marked();
+    if (nodeData.record === undefined) return;
+    await writeMark(cold, nodeData.record.id, { clusterId, groupCount }, !raftMemory);
+    await nodeData.marked();
   }
 
   #within<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -6,7 +6,7 @@ import { type S3Server, startS3 } from "../../tests/cold/s3_servers.ts";
 import { type Config, configFromInput } from "../config/mod.ts";
 import type { Io } from "../runtime.ts";
 import { SharedStore } from "./shared_store.ts";
-import type { Store } from "../formation/store.ts";
+import type { NodeData } from "../formation/node_data.ts";
 
 /** What a single node knows of its store. */
 interface Known {
@@ -32,15 +32,15 @@ async function start(server: S3Server, known: Known): Promise<string | undefined
     coldS3AccessKeyId: server.accessKeyId,
     coldS3SecretAccessKey: server.secretAccessKey,
   } as Config; // the only parts that are used
-  const store = {
+  const nodeData = {
     record: { id: formation },
     founders: [],
     hasStarted,
     isMarked,
     marked: () => Promise.resolve(void (known.isMarked = true)),
-  } as unknown as Store; // the only parts that are used
+  } as unknown as NodeData; // the only parts that are used
   const io = { clock: new SystemClock(), random: systemRandom, disk: systemDisk } as unknown as Io; // the same
-  const shared = await SharedStore.open(config, store, io, () => {});
+  const shared = await SharedStore.open(config, nodeData, io, () => {});
   assert.ok(shared !== undefined);
   try {
     await shared.claim.check();

@@ -5,7 +5,7 @@ import { SimNetwork } from "../../tests/sim/network.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { ClusterMember } from "./cluster_member.ts";
 import { configFromInput } from "../config/mod.ts";
-import { openStore, type Store } from "./store.ts";
+import { type NodeData, openNodeData } from "./node_data.ts";
 
 const PEERS = [1, 2, 3].map((nodeId) => `${nodeId}=http://${SimNetwork.hostname(nodeId)}:4437`);
 
@@ -20,7 +20,7 @@ class Nodes {
   async start(
     nodeId: number,
     { secret = "hush", shared = false, host = nodeId } = {},
-  ): Promise<{ store: Store; node: ClusterMember; formed: Promise<void> }> {
+  ): Promise<{ nodeData: NodeData; node: ClusterMember; formed: Promise<void> }> {
     const config = configFromInput({
       nodeId,
       raftPeers: PEERS,
@@ -33,13 +33,13 @@ class Nodes {
     const disk = this.disks[host - 1] ?? assert.fail();
     const { clock, random } = this;
     const io = { clock, random, disk, network: this.network.of(host) };
-    const store = await openStore(config, io, "boot");
+    const nodeData = await openNodeData(config, io, "boot");
     const log = (line: string) => this.lines.push(`${nodeId}: ${line}`);
     const onFatal = (reason: Error) => assert.fail(reason);
     const cluster = config.cluster ?? assert.fail();
-    const node = new ClusterMember({ config, cluster, store, io, shared, log, onFatal });
+    const node = new ClusterMember({ config, cluster, nodeData, io, shared, log, onFatal });
     await node.listen();
-    return { store, node, formed: node.formed() };
+    return { nodeData, node, formed: node.formed() };
   }
 
   wipe(nodeId: number): void {
@@ -54,16 +54,16 @@ Deno.test("formed() resolves on three nodes that reach each other, and on one th
   const { clock } = nodes;
   const first = await clock.until(Promise.all([1, 2, 3].map((nodeId) => nodes.start(nodeId))));
   await clock.until(Promise.all(first.map(({ formed }) => formed)), 2_000);
-  const members = first.map(({ store }) => store.member);
-  for (const { store } of first) assert.deepEqual(store.founders, members);
+  const members = first.map(({ nodeData }) => nodeData.member);
+  for (const { nodeData } of first) assert.deepEqual(nodeData.founders, members);
   await clock.run(1_000);
-  assert.deepEqual(first[0]?.store.record?.unconfirmed, []);
+  assert.deepEqual(first[0]?.nodeData.record?.unconfirmed, []);
   for (const nodeId of [2, 1]) {
     nodes.wipe(nodeId);
     const again = await clock.until(nodes.start(nodeId));
     await clock.until(again.formed, 5_000);
-    assert.equal(again.store.record?.id, first[2]?.store.record?.id);
-    assert.deepEqual(again.store.founders, []);
+    assert.equal(again.nodeData.record?.id, first[2]?.nodeData.record?.id);
+    assert.deepEqual(again.nodeData.founders, []);
   }
 });
 
@@ -74,7 +74,7 @@ Deno.test("formed() waits while a node does not know the secret", async () => {
     Promise.all([nodes.start(1), nodes.start(2), nodes.start(3, { secret: "guess" })]),
   );
   await clock.run(10_000);
-  assert.equal(one.store.record, undefined);
+  assert.equal(one.nodeData.record, undefined);
   assert.ok(
     nodes.lines.includes("1: this node belongs to no cluster yet: no answer from node 3 yet"),
   );
@@ -96,9 +96,9 @@ Deno.test("isOldCopy() finds out that another process uses the data", async () =
   const { clock, disks } = nodes;
   const first = await clock.until(Promise.all([1, 2, 3].map((nodeId) => nodes.start(nodeId))));
   await clock.until(Promise.all(first.map(({ formed }) => formed)), 2_000);
-  for (const { node, store } of first) {
+  for (const { node, nodeData } of first) {
     assert.equal(await clock.until(node.isOldCopy()), false);
-    await clock.until(store.started());
+    await clock.until(nodeData.started());
   }
   disks.push(disks[0]?.copy() ?? assert.fail());
   const copy = await clock.until(nodes.start(1, { host: 4 }));

@@ -4,16 +4,16 @@
  * ```text
  *   empty ── asks every listed peer what it holds, again and again
  *     │
- *     ├─ a peer has a formation that does not list this store ─► joins it as a new node
+ *     ├─ a peer has a formation without this member ───────────► joins it as a new node
  *     ├─ the node that formed the cluster offers it ───────────► takes its place in it
  *     └─ all are empty, this node has the lowest id and --raft-init-membership
- *                                                             ─► forms it: every store by its id
- *   formed ── offers it to each of its stores that has not confirmed it; keeps replying to peers
+ *                                                             ─► forms it, with every member
+ *   formed ── offers it to each member that has not confirmed it; keeps replying to peers
  * ```
  *
- * A node stores what it says about itself before it says it. A formation lists stores, and a store
- * accepts only one formation in its life. So two formations can never both have a majority of the
- * same nodes, whatever crashes, and a store that was emptied never comes back as its old self.
+ * A node stores what it says about itself before it says it. A formation lists data directories,
+ * and each accepts only one formation in its life. So two formations can never both have a
+ * majority of the same nodes, whatever crashes, and an emptied directory is never its old self.
  *
  * @module
  */
@@ -26,7 +26,7 @@ import type { FormationRecord } from "../../storage/identity.ts";
 import { memberOf, nodeOf } from "../../storage/member.ts";
 import { decodeCbor, encodeCbor } from "../../stream/codec/cbor.ts";
 import type { ClusterConfig } from "../config/mod.ts";
-import type { Store } from "./store.ts";
+import type { NodeData } from "./node_data.ts";
 
 /** Pause between two requests to a peer. */
 const ASK_MS = 100;
@@ -43,7 +43,7 @@ const LATE_MS = 1_000;
 
 /** Options of {@linkcode Formation}. */
 export interface FormationOptions {
-  readonly store: Pick<Store, "member" | "directory" | "record" | "adopt">;
+  readonly nodeData: Pick<NodeData, "member" | "directory" | "record" | "adopt">;
   readonly cluster: Pick<ClusterConfig, "nodeId" | "peers" | "initMembership">;
   /** Calls a peer; see `PeerPlane`. */
   readonly call: (
@@ -81,7 +81,7 @@ export class Formation {
   readonly #asked = new Set<number>();
   readonly #warned = new Set<string>();
   readonly #pauses = new Set<{ readonly timer: Timer; readonly end: () => void }>();
-  /** Serializes changes of the store. After one fails, all later ones fail, too. */
+  /** Serializes changes of the record. After one fails, all later ones fail, too. */
   #changing: Promise<void> = Promise.resolve();
   #wait: PromiseWithResolvers<FormationRecord> | undefined;
   #isClosed = false;
@@ -103,7 +103,7 @@ export class Formation {
    * @throws DiskError if it can't be stored; Error if this is closed first
    */
   form(): Promise<FormationRecord> {
-    const { record } = this.#options.store;
+    const { record } = this.#options.nodeData;
     if (record !== undefined) {
       this.#offerToAll(record);
       return Promise.resolve(record);
@@ -132,18 +132,18 @@ export class Formation {
       return new Uint8Array();
     }
     const { formation } = question;
-    const { cluster, store } = this.#options;
-    // Only accept a formation that has both the sender and this node's store as members. Only the
-    // node that formed the cluster makes offers, and only to the stores that it found then.
+    const { cluster, nodeData } = this.#options;
+    // Only accept a formation that has both the sender and this node as members. Only the
+    // node that formed the cluster makes offers, and only to the members that it found then.
     const isOffer = formation !== undefined && formation.members.includes(memberOf(from)) &&
-      formation.members.includes(store.member);
+      formation.members.includes(nodeData.member);
     if (isOffer) await this.#adopt({ ...formation, unconfirmed: [] });
     // Wait for any write to the data directory, which may be storing a formation. Otherwise, the
     // report could say that this node has none.
     await this.#changing;
     return encodeReport({
-      member: store.member,
-      formation: store.record,
+      member: nodeData.member,
+      formation: nodeData.record,
       listed: this.#listed,
       mayForm: cluster.initMembership,
     });
@@ -172,7 +172,7 @@ export class Formation {
   }
 
   get #isEmpty(): boolean {
-    return this.#options.store.record === undefined;
+    return this.#options.nodeData.record === undefined;
   }
 
   async #ask(nodeId: number): Promise<void> {
@@ -194,7 +194,7 @@ export class Formation {
 
   /** Forms or joins the cluster, if the peers' replies so far allow that. */
   async #consider(): Promise<void> {
-    const { cluster, store } = this.#options;
+    const { cluster, nodeData } = this.#options;
     const reports = [...this.#reports.values()];
     const formations = reports.flatMap(({ formation }) => formation ?? []);
     const [formation] = formations;
@@ -207,10 +207,10 @@ export class Formation {
           "the peers belong to different clusters; check which of them has the wrong data directory",
         );
       }
-      // An in-memory store can't be a stale copy. A store on disk may be an old copy of one
+      // Data in memory can't be a stale copy. A data directory may be an old copy of one
       // that has voted since, and only the node that formed the cluster can tell.
-      const mayTakePlace = store.directory === undefined;
-      if (!members.includes(store.member) || mayTakePlace) {
+      const mayTakePlace = nodeData.directory === undefined;
+      if (!members.includes(nodeData.member) || mayTakePlace) {
         // A recovered cluster begins with a single member. So a formation with several members
         // isn't the result of this recovery.
         if (this.#options.recovers && members.length > 1) {
@@ -235,14 +235,19 @@ export class Formation {
     if (problem !== undefined) return this.#waitFor(problem.reason, problem.backup);
     // This node may have joined a cluster in the meantime.
     if (!this.#isEmpty) return;
-    const members = [store.member, ...reports.map(({ member }) => member)]
+    const members = [nodeData.member, ...reports.map(({ member }) => member)]
       .sort((a, b) => nodeOf(a) - nodeOf(b));
     const { io, commandVersion, recovers } = this.#options;
     const id = newFormationId(io.random, commandVersion(members));
     // A recovering node makes itself the only founding member. The others join later as new
     // members, so they can't elect a leader that lacks the recovered data.
     if (recovers) {
-      return await this.#adopt({ id, members: [store.member], unconfirmed: [], voters: members });
+      return await this.#adopt({
+        id,
+        members: [nodeData.member],
+        unconfirmed: [],
+        voters: members,
+      });
     }
     const unconfirmed = members.filter((member) => nodeOf(member) !== cluster.nodeId);
     await this.#adopt({ id, members, unconfirmed });
@@ -276,7 +281,7 @@ export class Formation {
   /** Makes `record` this node's formation, unless the node already has one. */
   #adopt(record: FormationRecord): Promise<void> {
     return this.#change(() => this.#isEmpty ? record : undefined, (adopted) => {
-      const { member } = this.#options.store;
+      const { member } = this.#options.nodeData;
       this.#options.log(
         adopted.unconfirmed.length > 0 || adopted.voters !== undefined
           ? `formed the cluster ${adopted.id} with the members ${
@@ -303,7 +308,7 @@ export class Formation {
       const report = await this.#call(nodeOf(member), offer);
       if (this.#isClosed) return;
       // Stop offering once the peer has this formation. That is also right if it has joined with
-      // another store id, because its original store no longer exists then.
+      // another store id, because its original data directory no longer exists then.
       if (report?.formation?.id === id) return await this.#confirmed(member);
       if (report?.formation !== undefined) {
         this.#warnOnce(`node ${nodeOf(member)} belongs to another cluster, ${report.formation.id}`);
@@ -331,13 +336,13 @@ export class Formation {
     make: (record: FormationRecord | undefined) => FormationRecord | undefined,
     onChanged?: (record: FormationRecord) => void,
   ): Promise<void> {
-    const { store } = this.#options;
+    const { nodeData } = this.#options;
     const change = async (before: Promise<void>) => {
       try {
         await before;
-        const next = make(store.record);
+        const next = make(nodeData.record);
         if (next === undefined) return;
-        await store.adopt(next);
+        await nodeData.adopt(next);
         onChanged?.(next);
       } catch (reason) {
         this.#wait?.reject(reason);
@@ -396,7 +401,7 @@ export interface FormationQuestion {
 
 /** A node's reply to a {@linkcode FormationQuestion}, sent after it has handled any offer. */
 export interface FormationReport {
-  /** Id of the node and its store. */
+  /** Id of the node and its data directory. */
   readonly member: string;
   /** Undefined if the node belongs to no cluster. */
   readonly formation: FormationInfo | undefined;

@@ -8,14 +8,14 @@ import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { type Config, configFromInput } from "../config/mod.ts";
 import { decodeReport, encodeQuestion, Formation } from "./formation.ts";
-import { openStore, type Store } from "./store.ts";
+import { type NodeData, openNodeData } from "./node_data.ts";
 
 const KIND = 9;
 const PEERS = ["1=http://a:1", "2=http://b:1", "3=http://c:1"];
 
 /** A node's process from start to end. */
 interface Process {
-  readonly store: Store;
+  readonly nodeData: NodeData;
   readonly formation: Formation;
   formed: FormationRecord | undefined;
   failed: unknown;
@@ -43,10 +43,10 @@ class SimMember {
     this.isUp = true;
     const { clock, random } = this.world;
     const { config } = this;
-    const store = await openStore(config, { disk: this.disk, random }, "boot");
+    const nodeData = await openNodeData(config, { disk: this.disk, random }, "boot");
     if (life !== this.life || config.cluster === undefined) return;
     const formation = new Formation({
-      store,
+      nodeData,
       cluster: config.cluster,
       call: (to, kind, parts) => this.world.call(this, to, kind, parts),
       commandVersion: () => 2,
@@ -56,7 +56,7 @@ class SimMember {
       log: (line) => this.lines.push(line),
       onFatal: (reason) => this.fatal.push(reason),
     });
-    const process: Process = { store, formation, formed: undefined, failed: undefined };
+    const process: Process = { nodeData, formation, formed: undefined, failed: undefined };
     this.process = process;
     try {
       process.formed = await formation.form();
@@ -81,7 +81,7 @@ class SimMember {
   }
 
   get record(): FormationRecord | undefined {
-    return this.process?.store.record;
+    return this.process?.nodeData.record;
   }
 }
 
@@ -126,7 +126,7 @@ class World {
     assert.equal(kind, KIND);
     const caller = from.process;
     const { nodeId } = from.config;
-    const { storeId } = caller?.store ?? { storeId: "" };
+    const { storeId } = caller?.nodeData ?? { storeId: "" };
     const bytes = parts[0]?.slice() ?? assert.fail();
     await this.pause();
     const target = this.node(to).process;
@@ -157,16 +157,16 @@ class World {
   }
 }
 
-Deno.test("form() makes one cluster of three empty nodes, by every store's id", async () => {
+Deno.test("form() makes one cluster of three empty nodes, by every data directory's id", async () => {
   const world = new World();
   world.startAll();
   await world.clock.run(1_000);
   const { id, members } = world.assertFormed();
   assert.match(id, /^[0-9a-f]{16}02$/);
-  assert.deepEqual(members, world.nodes.map(({ process }) => process?.store.member));
+  assert.deepEqual(members, world.nodes.map(({ process }) => process?.nodeData.member));
   for (const { record, process, lines } of world.nodes) {
     assert.deepEqual(record?.unconfirmed, []);
-    assert.deepEqual(process?.store.founders, members);
+    assert.deepEqual(process?.nodeData.founders, members);
     assert.equal(lines.length, 1);
   }
   assert.match(
@@ -189,7 +189,11 @@ Deno.test("form() makes one cluster of nodes in memory", async () => {
   void world.node(2).start();
   await world.clock.run(1_000);
   world.assertFormed();
-  assert.deepEqual(world.node(2).process?.store.founders, [], "another store, which came later");
+  assert.deepEqual(
+    world.node(2).process?.nodeData.founders,
+    [],
+    "another member, which came later",
+  );
 });
 
 Deno.test("form() waits for every listed node, and says for whom once", async () => {
@@ -230,7 +234,7 @@ Deno.test("form() waits where nodes were started with different peers", async ()
   ]);
 });
 
-Deno.test("form() ends in one cluster of all stores whenever a node dies and comes back", async () => {
+Deno.test("form() ends in one cluster of all data directories whenever a node dies and comes back", async () => {
   for (let seed = 1; seed <= 120; seed++) {
     const world = new World(seed);
     world.startAll();
@@ -243,8 +247,8 @@ Deno.test("form() ends in one cluster of all stores whenever a node dies and com
     if (seed % 5 === 0) void other.start();
     await world.clock.run(12_000);
     const { members } = world.assertFormed();
-    const stores = world.nodes.map(({ process }) => process?.store);
-    assert.deepEqual(members, stores.map((store) => store?.member), `seed ${seed}`);
+    const all = world.nodes.map(({ process }) => process?.nodeData);
+    assert.deepEqual(members, all.map((nodeData) => nodeData?.member), `seed ${seed}`);
     for (const { record, fatal } of world.nodes) {
       assert.deepEqual(record?.unconfirmed, [], `seed ${seed}`);
       assert.deepEqual(fatal, []);
@@ -258,7 +262,7 @@ Deno.test("form() never gives an emptied node the place of its old self", async 
     world.startAll();
     await world.clock.run(seed);
     const victim = world.node(1 + seed % 3);
-    const before = victim.process?.store.member;
+    const before = victim.process?.nodeData.member;
     victim.wipe();
     await world.clock.run(world.random.next() * 300);
     void victim.start();
@@ -275,10 +279,10 @@ Deno.test("form() never gives an emptied node the place of its old self", async 
       continue;
     }
     const { members } = world.assertFormed();
-    const store = victim.process?.store ?? assert.fail();
-    assert.notEqual(store.member, before);
-    const isFounder = members.includes(store.member);
-    assert.deepEqual(store.founders, isFounder ? members : [], `seed ${seed}`);
+    const nodeData = victim.process?.nodeData ?? assert.fail();
+    assert.notEqual(nodeData.member, before);
+    const isFounder = members.includes(nodeData.member);
+    assert.deepEqual(nodeData.founders, isFounder ? members : [], `seed ${seed}`);
     assert.ok(!isFounder || !members.includes(before ?? ""), `seed ${seed}`);
     assert.deepEqual(world.node(1).record?.unconfirmed, [], `seed ${seed}`);
   }
@@ -300,7 +304,7 @@ Deno.test("form() on an emptied node with the flag joins, even while no other no
   world.cut.clear();
   await world.clock.run(1_000);
   assert.equal(world.node(1).record?.id, id);
-  assert.deepEqual(world.node(1).process?.store.founders, []);
+  assert.deepEqual(world.node(1).process?.nodeData.founders, []);
   assert.match(
     world.node(1).lines.at(-1) ?? "",
     /^joined the cluster \w+ as 1\.\w+$/,
@@ -321,7 +325,7 @@ Deno.test("form() says that nothing is recovered while a node runs with the data
   assert.match(said[0] ?? "", /because node [23] runs/);
 });
 
-Deno.test("form() gives no place to an old copy of a store that has confirmed", async () => {
+Deno.test("form() gives no place to an old copy of a data directory that has confirmed", async () => {
   const world = new World();
   const node = world.node(2);
   void node.start();
@@ -342,14 +346,18 @@ Deno.test("form() gives no place to an old copy of a store that has confirmed", 
   void node.start();
   await world.clock.run(20_000);
   assert.equal(node.record, undefined);
-  assert.equal(node.process?.store.member, world.node(1).record?.members[1], "it is the old store");
+  assert.equal(
+    node.process?.nodeData.member,
+    world.node(1).record?.members[1],
+    "it is the old member",
+  );
   assert.match(
     node.lines.at(-1) ?? "",
     /this directory is an old copy, start with an empty directory$/,
   );
 });
 
-Deno.test("form() hands the formation to the store that it found, and to no other", async () => {
+Deno.test("form() hands the formation to the data directory that it found, and to no other", async () => {
   const world = new World();
   world.startAll();
   // The record is stored, but no other node knows it.
@@ -367,8 +375,8 @@ Deno.test("form() hands the formation to the store that it found, and to no othe
   await world.clock.run(12_000);
   const { members } = world.assertFormed();
   assert.equal(members[2], third);
-  assert.deepEqual(world.node(2).process?.store.founders, members);
-  assert.deepEqual(world.node(3).process?.store.founders, []);
+  assert.deepEqual(world.node(2).process?.nodeData.founders, members);
+  assert.deepEqual(world.node(3).process?.nodeData.founders, []);
 });
 
 Deno.test("form() waits where the peers belong to different clusters", async () => {
@@ -376,9 +384,9 @@ Deno.test("form() waits where the peers belong to different clusters", async () 
   for (const [nodeId, id] of [[2, "one"], [3, "two"]] as const) {
     const { config, disk } = world.node(nodeId);
     const io = { disk, random: world.random };
-    const store = await world.clock.until(openStore(config, io, "boot"));
-    await world.clock.until(store.adopt({ id, members: ["7.a"], unconfirmed: [] }));
-    await world.clock.until(store.close());
+    const nodeData = await world.clock.until(openNodeData(config, io, "boot"));
+    await world.clock.until(nodeData.adopt({ id, members: ["7.a"], unconfirmed: [] }));
+    await world.clock.until(nodeData.close());
   }
   world.startAll();
   await world.clock.run(5_000);
@@ -400,7 +408,7 @@ Deno.test("form() never makes two clusters that could both decide, whatever dies
       const ids: string[] = [];
       for (const { process } of world.nodes) {
         if (process === undefined) continue;
-        const { member, record, founders } = process.store;
+        const { member, record, founders } = process.nodeData;
         const known = formationOf.get(member);
         if (record !== undefined) formationOf.set(member, record.id);
         assert.ok(known === undefined || known === record?.id, `seed ${seed}: ${member} forgot`);
@@ -432,19 +440,19 @@ Deno.test("handleCall() takes a formation from who formed it alone, and only whi
   const node = world.node(2);
   void node.start();
   await world.clock.run(100);
-  const { store, formation } = node.process ?? assert.fail();
-  const held = () => store.record?.id;
+  const { nodeData, formation } = node.process ?? assert.fail();
+  const held = () => nodeData.record?.id;
   const offer = (id: string, members: string[], nodeId = 1, storeId = "a") =>
     world.clock.until(
       formation.handleCall({ nodeId, storeId }, encodeQuestion({ formation: { id, members } })),
     );
   await offer("f1", ["1.a", "2.other", "3.c"]);
-  await offer("f1", ["1.x", store.member, "3.c"]);
-  await offer("f1", ["1.a", store.member, "3.c"], 3, "a");
+  await offer("f1", ["1.x", nodeData.member, "3.c"]);
+  await offer("f1", ["1.a", nodeData.member, "3.c"], 3, "a");
   assert.equal(held(), undefined);
-  await offer("f1", ["1.a", store.member, "3.c"]);
+  await offer("f1", ["1.a", nodeData.member, "3.c"]);
   assert.equal(held(), "f1");
-  await offer("f2", ["1.a", store.member, "3.c"]);
+  await offer("f2", ["1.a", nodeData.member, "3.c"]);
   assert.equal(held(), "f1");
   node.die(true);
   void node.start();
@@ -457,8 +465,8 @@ Deno.test("handleCall() does not say that nothing is held while a formation is b
   const node = world.node(2);
   void node.start();
   await world.clock.run(100);
-  const { store, formation } = node.process ?? assert.fail();
-  const word = { id: "f1", members: ["1.a", store.member] };
+  const { nodeData, formation } = node.process ?? assert.fail();
+  const word = { id: "f1", members: ["1.a", nodeData.member] };
   const offered = formation.handleCall(
     { nodeId: 1, storeId: "a" },
     encodeQuestion({ formation: word }),
@@ -471,7 +479,7 @@ Deno.test("handleCall() does not say that nothing is held while a formation is b
   await offered;
 });
 
-Deno.test("form() takes no other store's word for a confirmation", async () => {
+Deno.test("form() takes no other data directory's word for a confirmation", async () => {
   const world = new World();
   world.startAll();
   while (world.node(1).record === undefined) await world.clock.step();
@@ -493,12 +501,12 @@ Deno.test("handleCall() answers nothing to what is no question, and believes non
   const node = world.node(2);
   void node.start();
   await world.clock.run(100);
-  const { store, formation } = node.process ?? assert.fail();
-  const good = encodeQuestion({ formation: { id: "f1", members: ["1.a", store.member] } });
+  const { nodeData, formation } = node.process ?? assert.fail();
+  const good = encodeQuestion({ formation: { id: "f1", members: ["1.a", nodeData.member] } });
   const ask = async (bytes: Uint8Array) => {
     const answering = formation.handleCall({ nodeId: 3, storeId: "c" }, bytes);
     await world.clock.until(answering);
-    assert.equal(store.record, undefined);
+    assert.equal(nodeData.record, undefined);
     return (await answering).length;
   };
   const bad = [

@@ -15,7 +15,7 @@ import { listenAsGuest } from "../placement/guest.ts";
 import { type JoinResponse, readJoinRequest } from "../placement/join.ts";
 import type { Io } from "../runtime.ts";
 import { restoredIn } from "./old_data.ts";
-import { newId } from "./store.ts";
+import { newId } from "./node_data.ts";
 
 /**
  * How long an empty server listens. A node's attempts to connect can be 3 s apart:

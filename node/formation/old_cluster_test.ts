@@ -9,7 +9,7 @@ import { configFromInput, type ConfigInput } from "../config/mod.ts";
 import { callAsGuest } from "../placement/guest.ts";
 import type { JoinRequest } from "../placement/join.ts";
 import { listenForOldCluster } from "./old_cluster.ts";
-import { openStore } from "./store.ts";
+import { openNodeData } from "./node_data.ts";
 
 const SECRET = "hush";
 const ADDRESS = { hostname: SimNetwork.hostname(1), port: 14437 };
@@ -25,7 +25,7 @@ function givenServer(input: ConfigInput = {}) {
   return {
     clock,
     io,
-    open: () => openStore(config, io, "boot"),
+    open: () => openNodeData(config, io, "boot"),
     /** Resolves to whether the server may form a cluster, and after how many seconds it knew. */
     async listen(): Promise<[mayForm: boolean, seconds: number]> {
       const beganMs = clock.monotonicMs();
@@ -89,9 +89,9 @@ Deno.test("listenForOldCluster() doesn't wait if the node can't form a second cl
 
 Deno.test("listenForOldCluster() waits after a failed start, but not after a complete one", async () => {
   const { open, listen } = givenServer();
-  const store = await open();
+  const nodeData = await open();
   assert.deepEqual(await listen(), [true, 4]);
-  await store.started();
+  await nodeData.started();
   assert.deepEqual(await listen(), [true, 0]);
 });
 

@@ -7,7 +7,13 @@ function start(reportsMs: number): Promise<boolean> {
   const clock = new SimClock();
   const verdict = new TextEncoder().encode(JSON.stringify({ usedAt: "node-1:14437" }));
   const runs = new ProcessRuns({
-    store: { directory: "data", hasStarted: true, runs: [], heard: {}, keepRuns: async () => {} },
+    nodeData: {
+      directory: "data",
+      hasStarted: true,
+      runs: [],
+      heard: {},
+      keepRuns: async () => {},
+    },
     plane: {
       nodes: [2],
       peer: () => clock.monotonicMs() < reportsMs ? { nodeId: 2 } : undefined,
@@ -31,7 +37,7 @@ async function endings(becomeOldCopy: () => Promise<void>): Promise<string[]> {
   const verdict = new TextEncoder().encode(JSON.stringify({ originalWroteMs: 5 }));
   const reasons: string[] = [];
   const runs = new ProcessRuns({
-    store: { directory: "data", runs: [], heard: {}, keepRuns: async () => {}, becomeOldCopy },
+    nodeData: { directory: "data", runs: [], heard: {}, keepRuns: async () => {}, becomeOldCopy },
     plane: {
       nodes: [2, 3],
       peer: (nodeId: number) => ({ nodeId }),

@@ -133,7 +133,7 @@ Deno.test("the last node notes that the one that has left is gone", async () => 
   assert.equal(nodes[1]?.absentSinceMs, 1);
 });
 
-/** Returns the store that the table has for node 2, after that has run for a while with a new one. */
+/** Returns the table's store id for node 2, after that has run for a while with a new one. */
 async function storeAfterWipe(role: PlacedNode["role"], members: readonly string[]) {
   const clock = new SimClock();
   let table = { ...withLast(tableOf(1, 2), { role }), groups: [[1], [1]] } as PlacementTable;

@@ -67,7 +67,7 @@ Deno.test("handleJoin() gives new nodes ids, and groups a place on them", async 
   assert.deepEqual(counts, [2, 3, 3, 4], "each group has a node in the other zone");
 });
 
-Deno.test("handleJoin() knows nodes by their store, their id or their address", async () => {
+Deno.test("handleJoin() knows nodes by their store id, their id or their address", async () => {
   const { placements, join } = given();
   await join();
   const ids = [];

@@ -1,7 +1,7 @@
 import type { Clock, Disk, LogLine } from "../../io/mod.ts";
 import type { PeerInfo, PeerPlane } from "../../peer/mod.ts";
 import type { GroupAccess, GroupFacts, Shard, ShardSetup } from "../../shard/mod.ts";
-import { nodeOf, storeOf } from "../../storage/member.ts";
+import { nodeOf, storeIdOf } from "../../storage/member.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { isAnyHost } from "../config/mod.ts";
 import { askAll, isUnavailable } from "../routing/cluster.ts";
@@ -89,7 +89,7 @@ export class Placement {
       // While a node's data directory is being replaced, some groups still list its old store id.
       // Prefer the member with the store id that the node has now.
       const id = nodeOf(member);
-      if (!members.has(id) || storeOf(member) === this.#storeOn(id)) members.set(id, member);
+      if (!members.has(id) || storeIdOf(member) === this.#storeIdOn(id)) members.set(id, member);
     }
     const placeOf = (id: number) => this.#entryOf(id, host);
     const unlisted = [...members.keys()].filter((id) => placeOf(id) === undefined);
@@ -108,7 +108,7 @@ export class Placement {
     const idle = (placement?.nodes ?? []).flatMap(({ nodeId: id }): PlacedNode[] => {
       const place = placeOf(id);
       if (members.has(id) || place === undefined) return [];
-      return [{ id, store: this.#storeOn(id), ...place, state: "leaving" }];
+      return [{ id, store: this.#storeIdOn(id), ...place, state: "leaving" }];
     });
     // Reserve the ids of all founding nodes, even of those that are no longer configured.
     const lastId = Math.max(0, ...founders.map(nodeOf));
@@ -164,7 +164,7 @@ export class Placement {
       from,
       first,
       settings,
-      (id) => this.#storeOn(id),
+      (id) => this.#storeIdOn(id),
     );
     if (table === undefined) this.#driver.hurry();
     return encoder.encode(JSON.stringify(result));
@@ -184,8 +184,8 @@ export class Placement {
     this.#driver.stop();
   }
 
-  /** The store that a node runs with now; empty if it isn't connected. */
-  #storeOn(nodeId: number): string {
+  /** The store id that a node runs with now; empty if it isn't connected. */
+  #storeIdOn(nodeId: number): string {
     const { setup: { cluster: { self } }, peers } = this.#options;
     return (nodeId === self.nodeId ? self : peers.peer(nodeId))?.storeId ?? "";
   }

@@ -43,8 +43,13 @@ export class WaitingNode {
   static async open(config: Config, guest: Guest, io: Io, log: LogLine): Promise<WaitingNode> {
     const backend = coldBackendOf(config);
     const shared = backend?.kind === "s3" ? await openColdStore(backend, io) : undefined;
-    const store = { record: undefined, directory: undefined, journalCount: 0, hasStarted: false };
-    const recovery = Recovery.of({ config, store, shared, io, log });
+    const nodeData = {
+      record: undefined,
+      directory: undefined,
+      journalCount: 0,
+      hasStarted: false,
+    };
+    const recovery = Recovery.of({ config, nodeData, shared, io, log });
     const waiting: Waiting = { refused: "it has no data either", waiting: guest.storeId };
     const reply = new TextEncoder().encode(JSON.stringify(waiting));
     const { listen } = config.cluster;
@@ -67,13 +72,13 @@ export class WaitingNode {
     const nodes = this.#nodes ??= (await this.#recovery?.nodes() ?? []).filter(hasReplicas);
     const [first] = nodes;
     if (first === undefined) return `the backup doesn't list the cluster's nodes; ${BY_HAND}`;
-    const stores = await Promise.all(nodes.map((node) => this.#storeOn(node)));
-    const running = nodes[stores.indexOf("")];
+    const storeIds = await Promise.all(nodes.map((node) => this.#storeIdOn(node)));
+    const running = nodes[storeIds.indexOf("")];
     if (running !== undefined) return `node ${running.id} still belongs to a cluster`;
-    if (stores[0] !== this.#guest.storeId) {
+    if (storeIds[0] !== this.#guest.storeId) {
       return `node ${first.id} recovers the cluster; if it is gone, ${BY_HAND}`;
     }
-    const silent = nodes.filter((_, at) => stores[at] === undefined).map(({ id }) => id);
+    const silent = nodes.filter((_, at) => storeIds[at] === undefined).map(({ id }) => id);
     if (2 * silent.length < nodes.length) return first;
     return `node ${silent.join(" and ")} may still have data; start them, or ${BY_HAND}`;
   }
@@ -84,7 +89,7 @@ export class WaitingNode {
   }
 
   /** Returns a waiting node's store id; empty if it isn't waiting, undefined without a reply. */
-  async #storeOn({ host, port }: PlacedNode): Promise<string | undefined> {
+  async #storeIdOn({ host, port }: PlacedNode): Promise<string | undefined> {
     // An empty request only asks for the list of nodes.
     const reply = await callAsGuest(this.#guest, { hostname: host, port }, new Uint8Array());
     if (!(reply instanceof Uint8Array)) return undefined;

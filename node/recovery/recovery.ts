@@ -16,7 +16,7 @@ import { FORMATION_LETTERS } from "../../storage/formation_id.ts";
 import { type ColdStore, FsColdStore, isLoss, within } from "../../storage/cold/mod.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { Config } from "../config/mod.ts";
-import type { Store } from "../formation/store.ts";
+import type { NodeData } from "../formation/node_data.ts";
 import { writeFormerNodes } from "../placement/known_nodes.ts";
 import { PLACEMENT_GROUP } from "../placement/placements.ts";
 import { type PlacedNode, readTable } from "../placement/table.ts";
@@ -38,7 +38,7 @@ export interface RecoveryOptions {
     | "coldBackend"
     | "coldRoot"
   >;
-  readonly store: Pick<Store, "record" | "directory" | "journalCount" | "hasStarted">;
+  readonly nodeData: Pick<NodeData, "record" | "directory" | "journalCount" | "hasStarted">;
   /** The store that all nodes of the new cluster share, if there is one. */
   readonly shared: ColdStore | undefined;
   readonly io: { readonly disk: Disk; readonly clock: Clock; readonly random: Random };
@@ -85,7 +85,7 @@ export class Recovery {
 
   /** Creates a recovery; undefined if the node has data, or the configuration names no backup. */
   static of(options: RecoveryOptions): Recovery | undefined {
-    const { config: { recover }, store: { hasStarted } } = options;
+    const { config: { recover }, nodeData: { hasStarted } } = options;
     return recover === undefined || hasStarted ? undefined : new Recovery(options);
   }
 
@@ -140,7 +140,7 @@ export class Recovery {
    * @throws Error if the source is damaged or can't be read
    */
   async run(cold: ColdStore | undefined): Promise<void> {
-    const { store: { record, directory, journalCount }, shared, io, log } = this.#options;
+    const { nodeData: { record, directory, journalCount }, shared, io, log } = this.#options;
     const source = this.#source;
     if (source === undefined || record === undefined || directory === undefined) {
       throw new Error("invariant: a recovery has a source, a formation and a data directory");
@@ -241,7 +241,7 @@ export class Recovery {
     id: string,
     signal: AbortSignal,
   ): Promise<RecoverySource | string> {
-    const { config: { clusterId, newCluster = "" }, store: { record } } = this.#options;
+    const { config: { clusterId, newCluster = "" }, nodeData: { record } } = this.#options;
     const known = (await clustersIn(store, clusterId, signal))
       .filter(({ formation }) => formation !== record?.id);
     const replaced = newCluster.split(",");
@@ -261,7 +261,7 @@ export class Recovery {
   }
 
   async #findFolder(name: string): Promise<RecoverySource | string> {
-    const { io, log, config: { newCluster = "" }, store: { record } } = this.#options;
+    const { io, log, config: { newCluster = "" }, nodeData: { record } } = this.#options;
     const [, path = name, formation, id] = MANIFEST_PATH.exec(name) ?? [];
     const store = this.#folder = new FsColdStore({ ...io, root: path });
     const newer = (await recoveredFrom(store))

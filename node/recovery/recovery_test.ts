@@ -19,7 +19,7 @@ function machine() {
   const disk = new SimDisk({ random, clock });
   const shared: ColdStore = new MemoryColdStore();
   const lines: string[] = [];
-  const store = {
+  const nodeData = {
     record: { id: OWN, members: ["1.a"], unconfirmed: [] },
     directory: "/data",
     journalCount: 1,
@@ -38,7 +38,7 @@ function machine() {
         coldRoot: undefined,
         ...more,
       },
-      store,
+      nodeData,
       shared: "shared" in more ? undefined : shared,
       io: { clock, random, disk },
       log: (line) => lines.push(line),
@@ -46,7 +46,7 @@ function machine() {
     assert.ok(recovery !== undefined);
     return { recovery, problem: await clock.until(recovery.whyNot()) ?? "ready" };
   };
-  return { clock, random, disk, shared, store, lines, look };
+  return { clock, random, disk, shared, nodeData, lines, look };
 }
 
 Deno.test("whyNot() finds the latest backup, or says what is missing", async () => {
@@ -96,7 +96,7 @@ Deno.test("backups are found though the small files that name their cluster are 
 });
 
 Deno.test("a folder is recovered once, unless somebody asks for it again", async () => {
-  const { disk, random, store, look, clock } = machine();
+  const { disk, random, nodeData, look, clock } = machine();
   const folder = new FsColdStore({ disk, random, root: "/backup" });
   assert.match((await look("/backup")).problem, /neither a backup nor the data of a node/);
   await clock.until(storeBackup(folder, OLD, LATEST));
@@ -104,13 +104,13 @@ Deno.test("a folder is recovered once, unless somebody asks for it again", async
   assert.equal(first.problem, "ready");
   await clock.until(first.recovery.run(undefined));
   assert.equal((await look("/backup")).problem, "ready", "the same node can begin again");
-  store.record = { ...store.record, id: "cc0000000000000002" };
+  nodeData.record = { ...nodeData.record, id: "cc0000000000000002" };
   assert.match((await look("/backup")).problem, new RegExp(`add --new-cluster ${OWN}$`));
   assert.equal((await look("/backup", { newCluster: OWN })).problem, "ready");
 });
 
 Deno.test("a recovery takes a higher number than those that its folder or its store knows", async () => {
-  const { disk, random, shared, store, look, clock } = machine();
+  const { disk, random, shared, nodeData, look, clock } = machine();
   const folder = new FsColdStore({ disk, random, root: "/backup" }), used: string[] = [];
   await clock.until(storeBackup(folder, OLD, LATEST));
   await storeBackup(shared, OLD, LATEST);
@@ -118,7 +118,7 @@ Deno.test("a recovery takes a higher number than those that its folder or its st
   for (let n = 10; n < 30; n++) {
     // Only the store knows some of these, and after it is lost, only the folder knows the others.
     const id = `${n}0000000000000002`, isInStore = n < 20 && n % 2 === 0;
-    store.record = { ...store.record, id };
+    nodeData.record = { ...nodeData.record, id };
     const options = { newCluster: used.join(), ...n >= 20 && { shared: false } };
     const { recovery } = await look(isInStore ? `${OLD}/latest` : "/backup", options);
     await clock.until(recovery.run(undefined));

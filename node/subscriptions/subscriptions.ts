@@ -8,7 +8,7 @@ import {
   type StreamKey,
   type SubscriptionView,
 } from "../../stream/mod.ts";
-import { newId } from "../formation/store.ts";
+import { newId } from "../formation/node_data.ts";
 import { allGroups, askAll, isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";

@@ -92,20 +92,22 @@ function groupOf(nodes: readonly NodeState[], reports: readonly Report[]): Group
   const stalled = (leader?.group.followers ?? []).flatMap(({ node_id, stalled }) =>
     stalled ? [{ id: node_id, ...stalled }] : []
   );
-  const stateOf = (voter: number, store: string | undefined): GroupHealth["voters"][number] => {
-    const state = voterState(nodes, { id: voter, store }, id, leader);
+  const stateOf = (voter: number, storeId: string | undefined): GroupHealth["voters"][number] => {
+    const state = voterState(nodes, { id: voter, storeId }, id, leader);
     const isStalled = state === "up" && stalled.some(({ id }) => id === voter);
     return { id: voter, state: isStalled ? "stalled" : state };
   };
   const voters = weakerVoterSet(
     ids.map((voter) => stateOf(voter, voter_stores[voter])),
-    Object.entries(outgoing_voter_stores).map(([voter, store]) => stateOf(Number(voter), store)),
+    Object.entries(outgoing_voter_stores).map(([voter, storeId]) =>
+      stateOf(Number(voter), storeId)
+    ),
   );
   const learners = known.group.learners.map((learner) => {
     const follower = leader?.group.followers?.find(({ node_id, store_id }) =>
       node_id === learner && store_id !== voter_stores[learner]
     );
-    const state = voterState(nodes, { id: learner, store: follower?.store_id }, id, leader);
+    const state = voterState(nodes, { id: learner, storeId: follower?.store_id }, id, leader);
     const own = reports.find(({ node }) => node === learner)?.group;
     const lag = follower ? known.group.committed_index - follower.match_index : own?.lag ?? 0;
     const hasCopy = follower?.match_index !== 0 && lag <= LAG_MAX && !own?.cold_objects_lacking;
@@ -137,12 +139,12 @@ function weakerVoterSet(
 
 /**
  * Works out the state of a group's member, such as up, down or empty (without its data). The
- * member's `store` is the store id that the group has recorded for it. That is undefined for a
+ * member's `storeId` is the store id that the group has recorded for it. That is undefined for a
  * learner whose leader hasn't reported it.
  */
 function voterState(
   nodes: readonly NodeState[],
-  { id, store }: { readonly id: number; readonly store: string | undefined },
+  { id, storeId }: { readonly id: number; readonly storeId: string | undefined },
   group: number,
   leader: Report | undefined,
 ): VoterState {
@@ -151,7 +153,7 @@ function voterState(
   const isCut = link?.connected === false;
   const isHeard = id === leader?.node || !isCut &&
       leader?.group.followers?.some((follower) =>
-        follower.node_id === id && follower.store_id === store &&
+        follower.node_id === id && follower.store_id === storeId &&
         // For a member that was never heard from, `silent_ms` is Infinity, which JSON turns into
         // null.
         (follower.silent_ms ?? Infinity) <= SILENT_MS_MAX
@@ -162,8 +164,8 @@ function voterState(
   const present = own ?? (link ?? seen.find(({ connected }) => connected))?.store_id ?? undefined;
   // A joining node can become a member while its admin API still reports "forming". So such a node
   // only counts as empty if it isn't known to have the member's store id.
-  if (node?.absence === "forming" && (present === undefined || present !== store)) return "empty";
-  if (present !== undefined && store !== undefined && present !== store) return "empty";
+  if (node?.absence === "forming" && (present === undefined || present !== storeId)) return "empty";
+  if (present !== undefined && storeId !== undefined && present !== storeId) return "empty";
   // Detect a node that has no groups, and so no known store id, such as a new learner.
   const hasNone = present === undefined && node?.metrics?.raft_groups.length === 0 &&
     node.metrics.stopping !== true;

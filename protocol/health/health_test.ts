@@ -563,7 +563,7 @@ Deno.test("healthOf() says that a node is locked out, and not that it is down or
 });
 
 /** Node 1 votes, and node 2 is its learner with the store `b`. */
-function pair(second: "up" | "down" | "empty" | "empty, of an unknown store"): ClusterState {
+function pair(second: "up" | "down" | "empty" | "empty, of an unknown store id"): ClusterState {
   const voters = { 1: "a" };
   // A new leader takes even an empty node for one that it has heard from.
   const silent_ms = second === "up" || second === "empty" ? 10 : 60_000;
@@ -578,7 +578,7 @@ function pair(second: "up" | "down" | "empty" | "empty, of an unknown store"): C
   const led = { ...groupOn(1, "a", 0, { voters, leader: 1 }, voters), learners: [2], followers };
   const copy = { ...led, leads: false, votes: false, store_id: "b", followers: [] };
   const store_id =
-    { "up": "b", "down": null, "empty": "x", "empty, of an unknown store": null }[second];
+    { "up": "b", "down": null, "empty": "x", "empty, of an unknown store id": null }[second];
   const stores = second === "down" ? voters : { ...voters, 2: "b" };
   return changed(given(stores, [], [1, 2]), {
     1: { raft_groups: [led], peers: peersWith({ 2: { connected: second !== "down", store_id } }) },
@@ -592,7 +592,7 @@ Deno.test("healthOf() names a node without a vote that is down or empty", () => 
   assert.deepEqual([down.code, down.commands], ["node_down", [
     "ssh 10.0.0.2 systemctl restart ursula",
   ]]);
-  for (const second of ["empty", "empty, of an unknown store"] as const) {
+  for (const second of ["empty", "empty, of an unknown store id"] as const) {
     const { code, commands } = healthOf(pair(second));
     assert.equal(code, "data_lost");
     assert.equal(commands.at(-1), "ursulactl replace-node --node 2 --config nodes.json");

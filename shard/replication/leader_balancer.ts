@@ -77,7 +77,7 @@ export class LeaderBalancer {
   #shouldHandOver = false;
 
   /**
-   * @param replaces whether a node's new store always replaces its previous one
+   * @param replaces whether a node's new data directory always replaces its previous one
    * @param learners tells which learners have all objects; undefined if none can be missing
    */
   constructor(
@@ -316,7 +316,8 @@ export class LeaderBalancer {
   }
 
   /**
-   * Whether the member's node came back with another store, so that the member no longer exists.
+   * Whether the member's node came back with another data directory, so that the member no longer
+   * exists.
    */
   #isReplaced(member: MemberId): boolean {
     const present = connectedMember(this.#peers, nodeOf(member));

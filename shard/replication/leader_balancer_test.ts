@@ -266,7 +266,7 @@ Deno.test("check() lets no learner vote that has fallen silent", () => {
   assert.deepEqual(done, []);
 });
 
-Deno.test("a learner that lost its store, too, is replaced by the next one", () => {
+Deno.test("a learner that lost its data directory, too, is replaced by the next one", () => {
   const { group, done } = given({ voters: ["1.a", "3.a"], learners: ["2.b"] });
   checked(new LeaderBalancer(peersWith({ 2: "c", 3: "a" }), true), group);
   assert.deepEqual(done, ["voters 1.a,3.a learners 2.c"]);

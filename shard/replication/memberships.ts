@@ -41,8 +41,8 @@ export interface MembershipOptions {
 
 /**
  * Changes the members of groups that this node leads, if an operator orders it. If a node has
- * another store than the group knows, it is a new member: the old one is removed in any case, and
- * the new one is added as a learner.
+ * another data directory than the group knows, it is a new member: the old one is removed in any
+ * case, and the new one is added as a learner.
  *
  * An order that is refused has changed nothing. Once it has proposed something, it only ends with its
  * result, or with a code that says that it may have taken effect and should be repeated.
@@ -80,8 +80,8 @@ export class Memberships {
   }
 
   /**
-   * Replaces a node's old store with its current one, and promotes that if the group lacks a voter.
-   * Does nothing if the node isn't a member.
+   * Replaces a node's old data directory with its current one, and promotes that if the group lacks
+   * a voter. Does nothing if the node isn't a member.
    */
   replace(group: Group, node: number): Promise<OrderResult<"replace">> {
     return this.#exclusively(group, [node], async (members) => {

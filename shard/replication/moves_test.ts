@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { FITNESS, type PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
-import { storeOf } from "../../storage/member.ts";
+import { storeIdOf } from "../../storage/member.ts";
 import { stateBytesOf } from "../../stream/mod.ts";
 import { isLong, variants } from "../../tests/long.ts";
 import { Moves } from "./moves.ts";
@@ -120,7 +120,8 @@ class MovingGroup {
       const { member } = this.#running(nodeId) ?? {};
       const memory = this.shards.memory.get(nodeId);
       const fitness = this.full.has(nodeId) ? FITNESS.fullDisk : 0;
-      return member && { nodeId, storeId: storeOf(member), memory, fitness } as unknown as PeerInfo;
+      return member &&
+        { nodeId, storeId: storeIdOf(member), memory, fitness } as unknown as PeerInfo;
     };
     return { peer } as unknown as Peers; // the part that Moves use
   }

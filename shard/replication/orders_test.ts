@@ -59,7 +59,7 @@ Deno.test("transfer waits until the other one leads, and is refused where it can
   await shards.stop();
 });
 
-Deno.test("a store that took another's place is a learner first, and a voter when it has all", async () => {
+Deno.test("a data directory that took another's place is a learner first, and a voter when it has all", async () => {
   const shards = await given();
   const [first, second] = [shards.at(1), shards.at(2)];
   shards.kill(3);
@@ -133,7 +133,7 @@ Deno.test("a leader that nobody of the voters to be can follow goes in the end",
   await shards.stop();
 });
 
-Deno.test("replace gives a new store the role of the old one, also after another leader began", async () => {
+Deno.test("replace gives a new data directory the role of the old one, also after another leader began", async () => {
   const shards = await given();
   const { group } = shards.at(1);
   await shards.clock.until(group.versions.use(COMMAND_VERSION, true, group));

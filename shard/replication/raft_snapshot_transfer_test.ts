@@ -35,7 +35,7 @@ class Stage {
   passes: (step: number) => boolean = () => true;
   /** Called when a step was processed, before its answer arrives. */
   taken: (step: number) => void | Promise<void> = () => {};
-  storeOf = (nodeId: number): string | undefined => nodeId === 3 ? "a" : "a";
+  storeIdOf = (nodeId: number): string | undefined => nodeId === 3 ? "a" : "a";
   unanswered = 0;
   unansweredMost = 0;
   readonly sender: RaftSnapshotSender;
@@ -45,7 +45,7 @@ class Stage {
     const peers = {
       send: () => true,
       peer: (nodeId: number) => {
-        const storeId = this.storeOf(nodeId);
+        const storeId = this.storeIdOf(nodeId);
         return storeId === undefined ? undefined : { nodeId, storeId } as PeerInfo; // all it uses
       },
       call: (_nodeId: number, _kind: number, parts: readonly Uint8Array[]) => this.#call(parts),
@@ -256,7 +256,7 @@ Deno.test("what is no end of a RaftSnapshot is refused, said, and forgotten", as
 
 Deno.test("a transfer to a store that is not there any more ends at once", async () => {
   const stage = new Stage();
-  stage.storeOf = (nodeId) => nodeId === 3 ? "b" : "a";
+  stage.storeIdOf = (nodeId) => nodeId === 3 ? "b" : "a";
   await stage.fallBehind();
   await stage.replicas.run(2_000);
   assert.deepEqual(stage.steps, []);

@@ -51,7 +51,7 @@ clusterTest(
       await third.launch();
       await unready(third);
       const { store_id, voter_stores, votes } = await groupOn(third, 0);
-      assert.ok(store_id !== before && !votes, "it is another store, and nobody's voter");
+      assert.ok(store_id !== before && !votes, "it is another member, and nobody's voter");
       assert.equal(voter_stores["3"], undefined, "it knows of no other voters");
       await load.fault("node 3 is replaced", async () => {
         const path = ADMIN_PATHS.learner(0, 3);

@@ -36,7 +36,7 @@ export async function demote(world: World, random: SimRandom): Promise<void> {
   await establish(world);
 }
 
-/** Replaces the lost store of a node with its new one. */
+/** Replaces the lost data directory of a node with its new one. */
 export async function replace(world: World, node: SimNode): Promise<void> {
   node.isWiped = false;
   world.trace.line(`node ${node.id} is replaced by ${node.member}`);
@@ -63,7 +63,7 @@ function nodesOf(world: World, group: number): SimNode[] {
   );
 }
 
-/** Resolves when the right nodes, with the stores that they have now, are the voters of every group. */
+/** Resolves when the right nodes, under their current store ids, are every group's voters. */
 export async function establish(world: World): Promise<void> {
   const untilMs = world.clock.monotonicMs() + CHANGED_MS_MAX;
   const groups = Array.from({ length: world.plan.groups }, (_, group) => group);
@@ -92,7 +92,7 @@ async function isEstablished(
   const text = "refused" in answer ? answer.refused : Object.keys(answer).join();
   world.trace.line(`group ${group}: node ${node.id} is told the voters ${voters}: ${text}`);
   if (!("voters" in answer)) return false;
-  // This means their current stores, unless a node has lost its store meanwhile.
+  // This means their current data directories, unless a node has lost its data directory meanwhile.
   return wanted.every(({ member, isWiped }) => isWiped || answer.voters.includes(member));
 }
 

@@ -2,7 +2,7 @@ import "../invariants.ts";
 import type { Group } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { foldersOf } from "../../node/cold/cold.ts";
-import type { Store } from "../../node/formation/store.ts";
+import type { NodeData } from "../../node/formation/node_data.ts";
 import type { LogLevel } from "../../node/log.ts";
 import type { Config, ConfigInput, Io, Probe, ShardRuntime } from "../../node/mod.ts";
 import type { Webhooks } from "../../node/subscriptions/delivery.ts";
@@ -152,7 +152,7 @@ export class SimNode implements SimHost {
   readonly #buckets: SimBuckets | undefined;
   #process: Process | undefined;
   /** The data directory that was opened last. */
-  #store: Store | undefined;
+  #nodeData: NodeData | undefined;
   #wake: (() => void)[] = [];
   #resumed: (() => void)[] = [];
 
@@ -214,22 +214,22 @@ export class SimNode implements SimHost {
 
   /** The id in the cluster, as of the last start. Undefined before the first one has got that far. */
   get nodeId(): number | undefined {
-    return this.#store?.nodeId;
+    return this.#nodeData?.nodeId;
   }
 
   /** Formation of the data directory, or empty before it has one. */
   get formation(): string {
-    return this.#store?.record === undefined ? "" : this.#store.formation;
+    return this.#nodeData?.record === undefined ? "" : this.#nodeData.formation;
   }
 
   /** The complete id, which is the prefix of object keys. */
   get formationId(): string {
-    return this.#store?.record?.id ?? "";
+    return this.#nodeData?.record?.id ?? "";
   }
 
-  /** Node and store as the id of a member. It is empty before the store is opened. */
+  /** The id of the node as a member. It is empty before its data is opened. */
   get member(): string {
-    return this.#store?.member ?? "";
+    return this.#nodeData?.member ?? "";
   }
 
   serverAt(port: number): SimServer | undefined {
@@ -480,8 +480,8 @@ export class SimNode implements SimHost {
         onState: (state) => hooks.onState?.(this, state),
         onLog: (log, stored) => hooks.onLog?.(this, log, stored),
       },
-      onOpen: (store) => {
-        if (this.#process === process) this.#store = store;
+      onOpen: (nodeData) => {
+        if (this.#process === process) this.#nodeData = nodeData;
       },
       onStarted: (runtime) => {
         if (this.#process === process) hooks.onUp(runtime);

@@ -1,5 +1,5 @@
 import type { GroupFacts, ShardFacts } from "../../../shard/mod.ts";
-import { nodeOf, storeOf } from "../../../storage/member.ts";
+import { nodeOf, storeIdOf } from "../../../storage/member.ts";
 import type { NodeFacts } from "../context.ts";
 import { type JsonObject, sum } from "../json.ts";
 import { counter, gauge, type Section } from "../metric.ts";
@@ -201,13 +201,13 @@ function halted(groups: readonly GroupFacts[], reason: GroupFacts["halted"]): Js
 }
 
 function storesOf(members: readonly string[]): JsonObject {
-  return Object.fromEntries(members.map((member) => [nodeOf(member), storeOf(member)]));
+  return Object.fromEntries(members.map((member) => [nodeOf(member), storeIdOf(member)]));
 }
 
 function group(facts: GroupFacts): JsonObject {
   const followers = facts.followers.map(({ member, match, silentMs, stalled, snapshotSteps }) => ({
     node_id: nodeOf(member),
-    store_id: storeOf(member),
+    store_id: storeIdOf(member),
     match_index: match,
     silent_ms: Math.round(silentMs),
     snapshot_steps: snapshotSteps ?? null,
@@ -228,7 +228,7 @@ function group(facts: GroupFacts): JsonObject {
     intended_copies: facts.intended.copies,
     ...facts.isPlanTooSmall && { plan_too_small: true },
     held_back: facts.heldBack.map(nodeOf),
-    store_id: storeOf(facts.member),
+    store_id: storeIdOf(facts.member),
     votes: facts.votes,
     caught_up: facts.caughtUp,
     halted: facts.halted ?? null,

@@ -11,7 +11,7 @@ import type { ReplicaLog } from "./raft_logs.ts";
 /** The state of a replica. */
 export interface ReplicaReport {
   readonly group: number;
-  /** The node and its store. */
+  /** The node and its data directory. */
   readonly member: string;
   readonly term: number;
   readonly isLeader: boolean;

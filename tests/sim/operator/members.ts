@@ -98,12 +98,12 @@ export class MemberWatch {
     return [voters, ...proposed, ...isMoving ? [planned] : []];
   }
 
-  /** Whether any group has a machine's present store as a member. */
+  /** Whether any group has a machine's present data directory as a member. */
   has({ member }: SimNode): boolean {
     return this.groups.some(({ voters, learners }) => [...voters, ...learners].includes(member));
   }
 
-  /** The machines in service whose node is a member of some group with a store that is lost. */
+  /** The machines in service whose node is a member of some group with a lost data directory. */
   emptyNodes(): SimNode[] {
     const known = this.groups.flatMap(({ voters, learners }) => [...voters, ...learners]);
     return this.#site.inService.filter(({ nodeId, member }) =>

@@ -138,7 +138,7 @@ export class Site implements FeatureWorld {
         } // As systemd does.
         else clock.setTimer(1_000, () => this.start(machine));
       },
-      // From now on, `member` names the new store.
+      // From now on, `member` names the new data directory.
       onUp: () => machine.isWiped = false,
     });
     const zone = this.plan.zones === 0 ? undefined : `zone-${machine.id % this.plan.zones}`;

@@ -23,14 +23,14 @@ import { type Config, isAlone } from "../config/mod.ts";
 import { moveAway, whyNotUse } from "./old_data.ts";
 
 /** The data directory of a node, or what replaces it in memory mode. */
-export interface Store {
+export interface NodeData {
   /** Absolute path of the data directory; undefined in memory mode. */
   readonly directory: string | undefined;
   readonly journalCount: number;
   readonly nodeId: number;
   /** Random id of the directory, or of this run in memory mode. */
   readonly storeId: string;
-  /** Id of this node and its store as a member of its groups. */
+  /** Id of this node as a member of its groups. */
   readonly member: string;
   /** How the cluster formed; undefined before that. */
   readonly record: FormationRecord | undefined;
@@ -97,11 +97,11 @@ export interface Store {
 }
 
 /** Options for opening a data directory. The cold backend is only checked if it is given. */
-export type StoreConfig =
+export type NodeDataConfig =
   & RolesConfig
   & Partial<Pick<Config, "coldBackend" | "recover" | "restored">>
   & {
-    /** Journals of a new store. By default, there is one for each shard that has groups. */
+    /** Journals of a new directory. By default, one for each shard that has groups. */
     readonly journalCount?: number | undefined;
     /** The command version with which a single node begins. By default, the newest one. */
     readonly commandVersion?: number | undefined;
@@ -118,13 +118,13 @@ export type StoreConfig =
     | "cluster"
   >;
 
-/** I/O that a store needs. */
-export interface StoreIo {
+/** I/O that {@linkcode NodeData} needs. */
+export interface NodeDataIo {
   readonly disk: Disk;
   readonly random: Random;
 }
 
-/** Length of the random ids of formations and stores, in bytes. */
+/** Length of the random ids of formations and data directories, in bytes. */
 const ID_BYTES = 8;
 
 /**
@@ -135,13 +135,13 @@ const ID_BYTES = 8;
  * @throws Error if the directory is in use, belongs to another cluster, or can't be trusted any
  * more
  */
-export async function openStore(
-  config: StoreConfig,
-  io: StoreIo,
+export async function openNodeData(
+  config: NodeDataConfig,
+  io: NodeDataIo,
   bootId: string,
   log: LogLine = () => {},
-): Promise<Store> {
-  if (config.raftMemory) return memoryStore(config, io);
+): Promise<NodeData> {
+  if (config.raftMemory) return inMemory(config, io);
   const directory = config.dataDir;
   const lock = await lockDirectory(io.disk, directory);
   try {
@@ -180,7 +180,7 @@ export async function openStore(
       ...config.restored !== undefined && { restored: config.restored },
     };
     await writeIdentity(io.disk, directory, identity);
-    return new OpenStore({
+    return new OpenNodeData({
       directory,
       identity,
       previous: found,
@@ -193,13 +193,13 @@ export async function openStore(
   }
 }
 
-/** A random id for a store, a formation or a process. */
-export function newId(io: Pick<StoreIo, "random">): string {
+/** A random id for a data directory, a formation or a process. */
+export function newId(io: Pick<NodeDataIo, "random">): string {
   return Buffer.from(io.random.bytes(ID_BYTES)).toString("hex");
 }
 
-/** Options of {@linkcode OpenStore}. */
-interface StoreParts {
+/** Options of {@linkcode OpenNodeData}. */
+interface NodeDataParts {
   readonly directory: string | undefined;
   readonly identity: Identity;
   /** The contents of the directory's identity file, as the previous process left them. */
@@ -210,17 +210,17 @@ interface StoreParts {
   readonly release: () => void;
 }
 
-class OpenStore implements Store {
+class OpenNodeData implements NodeData {
   readonly directory: string | undefined;
   readonly hasStarted: boolean;
-  readonly #parts: StoreParts;
+  readonly #parts: NodeDataParts;
   /** The identity that was stored last. */
   #identity: Identity;
   /** Serializes writes of the identity. */
   #writing: Promise<void> = Promise.resolve();
   #isReleased = false;
 
-  constructor(parts: StoreParts) {
+  constructor(parts: NodeDataParts) {
     this.directory = parts.directory;
     this.hasStarted = parts.identity.hasStarted;
     this.#parts = parts;
@@ -361,8 +361,8 @@ class OpenStore implements Store {
   }
 }
 
-function memoryStore(config: StoreConfig, io: StoreIo): Store {
-  return new OpenStore({
+function inMemory(config: NodeDataConfig, io: NodeDataIo): NodeData {
+  return new OpenNodeData({
     directory: undefined,
     identity: withOwnFormation(newIdentity(config, io, config.cluster.storeId), config, io),
     write: () => Promise.resolve(),
@@ -371,7 +371,7 @@ function memoryStore(config: StoreConfig, io: StoreIo): Store {
 }
 
 /** Options that can't change once there is data. */
-function fixedBy(config: StoreConfig) {
+function fixedBy(config: NodeDataConfig) {
   return {
     clusterId: config.clusterId,
     groupCount: config.raftGroupCount,
@@ -390,7 +390,7 @@ export function wasAlone(found: Identity): boolean {
   return voters.length === 1 && voters[0] === memberOf(found);
 }
 
-function newIdentity(config: StoreConfig, io: StoreIo, storeId = newId(io)): Identity {
+function newIdentity(config: NodeDataConfig, io: NodeDataIo, storeId = newId(io)): Identity {
   return {
     storeId,
     ...fixedBy(config),
@@ -403,14 +403,14 @@ function newIdentity(config: StoreConfig, io: StoreIo, storeId = newId(io)): Ide
 }
 
 /** Adds a formation to the identity of a node without peers, which needs nobody's agreement. */
-function withOwnFormation(identity: Identity, config: StoreConfig, io: StoreIo): Identity {
+function withOwnFormation(identity: Identity, config: NodeDataConfig, io: NodeDataIo): Identity {
   if (!isAlone(config.cluster) || identity.formation !== undefined) return identity;
   const id = newFormationId(io.random, config.commandVersion ?? COMMAND_VERSION);
   const formation = { id, members: [memberOf(identity)], unconfirmed: [] };
   return { ...identity, formation };
 }
 
-function check(directory: string, found: Identity, config: StoreConfig): void {
+function check(directory: string, found: Identity, config: NodeDataConfig): void {
   checkIdentity(directory, found, {
     clusterId: config.clusterId,
     nodeId: config.nodeId,

@@ -4,9 +4,9 @@ import { replaceFile } from "../../storage/identity.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { configFromInput } from "../config/mod.ts";
-import { openStore, type Store, type StoreConfig } from "./store.ts";
+import { type NodeData, type NodeDataConfig, openNodeData } from "./node_data.ts";
 
-const CONFIG: StoreConfig = {
+const CONFIG: NodeDataConfig = {
   raftMemory: false,
   dataDir: "/data",
   cores: 8,
@@ -18,7 +18,7 @@ const CONFIG: StoreConfig = {
 };
 
 /** Node 1 of three. */
-const CLUSTER: Partial<StoreConfig> = configFromInput({
+const CLUSTER: Partial<NodeDataConfig> = configFromInput({
   nodeId: 1,
   raftPeers: ["1=http://a:1", "2=http://b:1", "3=http://c:1"],
   dataDir: "/data",
@@ -39,17 +39,22 @@ function machine() {
     die(power = false) {
       disk = power ? disk.crash() : disk.kill();
     },
-    open(more: Partial<StoreConfig> = {}, boot = "boot 1"): Promise<Store> {
-      return openStore({ ...CONFIG, ...more }, { random, disk }, boot, (line) => lines.push(line));
+    open(more: Partial<NodeDataConfig> = {}, boot = "boot 1"): Promise<NodeData> {
+      return openNodeData(
+        { ...CONFIG, ...more },
+        { random, disk },
+        boot,
+        (line) => lines.push(line),
+      );
     },
   };
 }
 
-function namesOf({ formation, member, journalCount }: Store) {
+function namesOf({ formation, member, journalCount }: NodeData) {
   return { formation, member, journalCount };
 }
 
-Deno.test("openStore() makes an identity when there is none, and finds it again", async () => {
+Deno.test("openNodeData() makes an identity when there is none, and finds it again", async () => {
   const at = machine();
   const first = await at.open();
   assert.match(first.formation, /^[0-9a-f]{8}$/);
@@ -62,11 +67,11 @@ Deno.test("openStore() makes an identity when there is none, and finds it again"
   assert.equal(second.hasStarted, true);
 });
 
-Deno.test("openStore() makes no more journals than there are groups", async () => {
+Deno.test("openNodeData() makes no more journals than there are groups", async () => {
   assert.equal((await machine().open({ cores: 16, raftGroupCount: 3 })).journalCount, 3);
 });
 
-Deno.test("openStore() keeps a second process off, until the directory is given back", async () => {
+Deno.test("openNodeData() keeps a second process off, until the directory is given back", async () => {
   const at = machine();
   const first = await at.open();
   await assert.rejects(at.open(), /another process/);
@@ -76,7 +81,7 @@ Deno.test("openStore() keeps a second process off, until the directory is given 
   (await at.open()).release();
 });
 
-Deno.test("openStore() refuses another cluster's data, or another number of groups", async () => {
+Deno.test("openNodeData() refuses another cluster's data, or another number of groups", async () => {
   const at = machine();
   // A first start can fail because of them, and then be repeated with others.
   await (await at.open({ clusterId: "another", raftGroupCount: 8 })).close();
@@ -88,7 +93,7 @@ Deno.test("openStore() refuses another cluster's data, or another number of grou
   await (await at.open()).close();
 });
 
-Deno.test("openStore() doesn't recover into a journal that has lost its identity", async () => {
+Deno.test("openNodeData() doesn't recover into a journal that has lost its identity", async () => {
   const at = machine();
   await at.disk.makeDirectory("/data/journal");
   await at.disk.open("/data/journal/file", { create: true });
@@ -102,7 +107,7 @@ Deno.test("openStore() doesn't recover into a journal that has lost its identity
 });
 
 for (const folder of ["journal", "snapshots/1"]) {
-  Deno.test(`openStore() refuses ${folder} without an identity, and its advice works`, async () => {
+  Deno.test(`openNodeData() refuses ${folder} without an identity, and its advice works`, async () => {
     const at = machine();
     const first = await at.open();
     await at.disk.makeDirectory(`/data/${folder}`);
@@ -125,7 +130,7 @@ for (const folder of ["journal", "snapshots/1"]) {
   });
 }
 
-Deno.test("openStore() starts where a first start was killed before it had an identity", async () => {
+Deno.test("openNodeData() starts where a first start was killed before it had an identity", async () => {
   const at = machine();
   await at.disk.makeDirectory("/data/journal/lost+found");
   await at.disk.makeDirectory("/data/snapshots/0");
@@ -133,7 +138,7 @@ Deno.test("openStore() starts where a first start was killed before it had an id
   assert.equal((await at.open()).hasStarted, false);
 });
 
-Deno.test("openStore() keeps to the cold backend that the data may refer to", async () => {
+Deno.test("openNodeData() keeps to the cold backend that the data may refer to", async () => {
   const at = machine();
   await (await at.open({ coldBackend: "fs" })).close();
   const second = await at.open({ coldBackend: "s3" });
@@ -151,7 +156,7 @@ Deno.test("openStore() keeps to the cold backend that the data may refer to", as
   await third.close();
 });
 
-Deno.test("openStore() takes a first start that was cut off for one that is still to come", async () => {
+Deno.test("openNodeData() takes a first start that was cut off for one that is still to come", async () => {
   for (const fsync of ["always", "never"] as const) {
     for (const power of [false, true]) {
       const at = machine();
@@ -168,7 +173,7 @@ Deno.test("openStore() takes a first start that was cut off for one that is stil
   }
 });
 
-Deno.test("openStore() refuses when unsynced writes may be lost with the machine", async () => {
+Deno.test("openNodeData() refuses when unsynced writes may be lost with the machine", async () => {
   const never = { fsync: "never" } as const;
   const at = machine();
   await (await at.open(never)).started();
@@ -185,7 +190,7 @@ Deno.test("openStore() refuses when unsynced writes may be lost with the machine
   await assert.rejects(mixed.open({}, "boot 2"), /acknowledged writes may be missing/);
 });
 
-Deno.test("openStore() warns about unsynced writes if it can't detect a reboot", async () => {
+Deno.test("openNodeData() warns about unsynced writes if it can't detect a reboot", async () => {
   const at = machine();
   await (await at.open({ fsync: "never" }, "")).started();
   assert.equal(at.lines.length, 0);
@@ -194,22 +199,22 @@ Deno.test("openStore() warns about unsynced writes if it can't detect a reboot",
   assert.match(at.lines.join(), /boot id.*writes may be missing/);
 });
 
-Deno.test("openStore() trusts unsynced writes when the run ended in good order", async () => {
+Deno.test("openNodeData() trusts unsynced writes when the run ended in good order", async () => {
   const at = machine();
-  const store = await at.open({ fsync: "never" });
-  await store.started();
-  await store.close();
+  const nodeData = await at.open({ fsync: "never" });
+  await nodeData.started();
+  await nodeData.close();
   assert.equal((await at.open({ fsync: "never" }, "boot 2")).hasStarted, true);
 });
 
-Deno.test("openStore() trusts a run that synced, whatever became of the machine", async () => {
+Deno.test("openNodeData() trusts a run that synced, whatever became of the machine", async () => {
   const at = machine();
   await (await at.open()).started();
   at.die(true);
   assert.equal((await at.open({}, "boot 2")).hasStarted, true);
 });
 
-Deno.test("openStore() gives the lock back when it refuses", async () => {
+Deno.test("openNodeData() gives the lock back when it refuses", async () => {
   const at = machine();
   await (await at.open()).close();
   await assert.rejects(at.open({ nodeId: 2 }));
@@ -218,7 +223,7 @@ Deno.test("openStore() gives the lock back when it refuses", async () => {
   await (await at.open()).close();
 });
 
-Deno.test("openStore() in memory touches no disk, and is another store every time", async () => {
+Deno.test("openNodeData() in memory touches no disk, and is another member every time", async () => {
   const at = machine();
   const [one, two] = [await at.open({ raftMemory: true }), await at.open({ raftMemory: true })];
   assert.notEqual(one.formation, two.formation);
@@ -230,17 +235,17 @@ Deno.test("openStore() in memory touches no disk, and is another store every tim
   assert.deepEqual(at.disk.paths(), []);
 });
 
-Deno.test("openStore() names a single node's id as configured, and its cluster after itself", async () => {
+Deno.test("openNodeData() names a single node's id as configured, and its cluster after itself", async () => {
   const at = machine();
-  const store = await at.open({ nodeId: 7 });
-  assert.match(store.member, /^7\.[0-9a-f]{16}$/);
-  assert.deepEqual(store.record?.members, [store.member]);
-  assert.deepEqual(store.founders, [store.member]);
-  await store.close();
+  const nodeData = await at.open({ nodeId: 7 });
+  assert.match(nodeData.member, /^7\.[0-9a-f]{16}$/);
+  assert.deepEqual(nodeData.record?.members, [nodeData.member]);
+  assert.deepEqual(nodeData.founders, [nodeData.member]);
+  await nodeData.close();
   await assert.rejects(at.open(), /node id 7, but this node was started with 1; .*--join/);
 });
 
-Deno.test("openStore() leaves a node of several empty until it adopts a formation", async () => {
+Deno.test("openNodeData() leaves a node of several empty until it adopts a formation", async () => {
   const at = machine();
   const first = await at.open(CLUSTER);
   assert.deepEqual([first.record, first.formation, first.founders], [undefined, "", []]);
@@ -266,55 +271,55 @@ Deno.test("openStore() leaves a node of several empty until it adopts a formatio
   assert.deepEqual([fourth.record?.unconfirmed, fourth.hasStarted], [[], true]);
 });
 
-Deno.test("openStore() has no founders where the cluster formed without this store", async () => {
-  const store = await machine().open({ ...CLUSTER, raftMemory: true });
-  assert.equal(store.record, undefined);
-  await store.adopt({ ...FORMED, members: ["1.a", "2.b"] });
-  assert.deepEqual([store.formation, store.founders], ["f0f0f0f0", []]);
+Deno.test("openNodeData() has no founders where the cluster formed without this member", async () => {
+  const nodeData = await machine().open({ ...CLUSTER, raftMemory: true });
+  assert.equal(nodeData.record, undefined);
+  await nodeData.adopt({ ...FORMED, members: ["1.a", "2.b"] });
+  assert.deepEqual([nodeData.formation, nodeData.founders], ["f0f0f0f0", []]);
 });
 
-Deno.test("Store writes one change after the other when they come together", async () => {
+Deno.test("NodeData writes one change after the other when they come together", async () => {
   const at = machine();
-  const store = await at.open(CLUSTER);
-  const members = [store.member, "2.b"];
-  const adopting = store.adopt({ ...FORMED, members });
-  const confirming = store.adopt({ ...FORMED, members, unconfirmed: [] });
-  const starting = store.started();
-  await Promise.all([adopting, confirming, starting, store.close()]);
+  const nodeData = await at.open(CLUSTER);
+  const members = [nodeData.member, "2.b"];
+  const adopting = nodeData.adopt({ ...FORMED, members });
+  const confirming = nodeData.adopt({ ...FORMED, members, unconfirmed: [] });
+  const starting = nodeData.started();
+  await Promise.all([adopting, confirming, starting, nodeData.close()]);
   const next = await at.open(CLUSTER);
   assert.deepEqual([next.record, next.hasStarted], [{ ...FORMED, members, unconfirmed: [] }, true]);
 });
 
-Deno.test("Store.adopt() leaves the old identity or the new one when it fails", async () => {
+Deno.test("NodeData.adopt() leaves the old identity or the new one when it fails", async () => {
   for (const operation of ["write", "sync", "rename"] as const) {
     const at = machine();
-    const store = await at.open(CLUSTER);
+    const nodeData = await at.open(CLUSTER);
     at.disk.failAt(operation, 1);
-    const members = [store.member, "2.b"];
-    await assert.rejects(store.adopt({ ...FORMED, members }));
-    assert.equal(store.record, undefined);
-    store.release();
-    await assert.rejects(store.adopt({ ...FORMED, members }), /already released/);
+    const members = [nodeData.member, "2.b"];
+    await assert.rejects(nodeData.adopt({ ...FORMED, members }));
+    assert.equal(nodeData.record, undefined);
+    nodeData.release();
+    await assert.rejects(nodeData.adopt({ ...FORMED, members }), /already released/);
     assert.equal((await at.open(CLUSTER)).record, undefined);
   }
 });
 
-Deno.test("openStore() lets a single node get peers, but not lose them", async () => {
+Deno.test("openNodeData() lets a single node get peers, but not lose them", async () => {
   const alone = machine();
   const single = await alone.open();
   await single.close();
   assert.equal((await alone.open(CLUSTER)).member, single.member);
   const several = machine();
-  const store = await several.open(CLUSTER);
-  await store.adopt({ ...FORMED, members: [store.member, "2.b"] });
-  await store.close();
+  const nodeData = await several.open(CLUSTER);
+  await nodeData.adopt({ ...FORMED, members: [nodeData.member, "2.b"] });
+  await nodeData.close();
   await assert.rejects(
     several.open(),
     /belongs to a node of a cluster, but .* started without peers/,
   );
 });
 
-Deno.test("openStore() trusts an empty node of several, and one that formed no further", async () => {
+Deno.test("openNodeData() trusts an empty node of several, and one that formed no further", async () => {
   const never = { ...CLUSTER, fsync: "never" } as const;
   const at = machine();
   const first = await at.open(never);
@@ -330,22 +335,22 @@ Deno.test("openStore() trusts an empty node of several, and one that formed no f
   assert.notEqual(anew.member, same.member, "it may have voted before its start was at its end");
 });
 
-Deno.test("openStore() starts a cluster's node anew when unsynced writes may be lost", async () => {
+Deno.test("openNodeData() starts a cluster's node anew when unsynced writes may be lost", async () => {
   const never = { ...CLUSTER, fsync: "never" } as const;
   /** A node with data whose machine loses power. */
   const lost = async () => {
     const at = machine();
-    const store = await at.open(never);
-    await store.adopt({ ...FORMED, members: [store.member, "2.b"] });
+    const nodeData = await at.open(never);
+    await nodeData.adopt({ ...FORMED, members: [nodeData.member, "2.b"] });
     for (const folder of ["/data/journal", "/data/snapshots/1"]) {
       await at.disk.makeDirectory(folder);
       const file = await at.disk.open(`${folder}/file`, { create: true });
       await file.sync();
       await at.disk.syncDirectory(folder);
     }
-    await store.started();
+    await nodeData.started();
     at.die(true);
-    return { at, old: store };
+    return { at, old: nodeData };
   };
   const { at, old } = await lost();
   const anew = await at.open(never, "boot 2");
@@ -380,7 +385,7 @@ Deno.test("openStore() starts a cluster's node anew when unsynced writes may be 
 });
 
 for (const fsync of ["always", "never"] as const) {
-  Deno.test(`a store opens and closes on a full disk, with fsync ${fsync}`, async () => {
+  Deno.test(`a data directory opens and closes on a full disk, with fsync ${fsync}`, async () => {
     const at = machine();
     const first = await at.open({ fsync });
     await first.started();
@@ -394,7 +399,7 @@ for (const fsync of ["always", "never"] as const) {
   });
 }
 
-/** Rewrites the identity like a release that doesn't know runs, which also drops the other new fields. */
+/** Rewrites the identity like a release that knows neither runs nor the other new fields. */
 async function startOlderRelease(disk: SimDisk): Promise<void> {
   const { sum: _, runs: _runs, heard: _heard, originalWroteMs: _old, restored: _name, ...known } =
     JSON.parse(new TextDecoder().decode(disk.content("/data/identity.json")));
@@ -404,62 +409,62 @@ async function startOlderRelease(disk: SimDisk): Promise<void> {
 }
 
 /** A node of a cluster that has run once. */
-async function withRuns(more: Partial<StoreConfig> = {}) {
+async function withRuns(more: Partial<NodeDataConfig> = {}) {
   const at = machine();
-  const store = await at.open({ ...CLUSTER, ...more });
-  await store.adopt({ ...FORMED, members: [store.member, "2.b"] });
-  await store.started();
-  await store.keepRuns([{ id: "a", wroteMs: 5_000 }], { "2.b": { id: "b", wroteMs: 4_000 } });
-  return { at, store };
+  const nodeData = await at.open({ ...CLUSTER, ...more });
+  await nodeData.adopt({ ...FORMED, members: [nodeData.member, "2.b"] });
+  await nodeData.started();
+  await nodeData.keepRuns([{ id: "a", wroteMs: 5_000 }], { "2.b": { id: "b", wroteMs: 4_000 } });
+  return { at, nodeData };
 }
 
-Deno.test("openStore() still knows its runs after an older release was started", async () => {
-  const { at, store } = await withRuns();
-  await store.close();
+Deno.test("openNodeData() still knows its runs after an older release was started", async () => {
+  const { at, nodeData } = await withRuns();
+  await nodeData.close();
   await startOlderRelease(at.disk);
   const again = await at.open(CLUSTER);
-  assert.deepEqual([again.storeId, again.runs], [store.storeId, store.runs]);
+  assert.deepEqual([again.storeId, again.runs], [nodeData.storeId, nodeData.runs]);
   // The other nodes may have run the older release, too, and lost the runs that this one knew of.
   assert.deepEqual(again.heard, {});
 });
 
-Deno.test("openStore() doesn't recover a restored disk twice after an older release", async () => {
-  const { at, store } = await withRuns({ restored: "monday" });
-  await store.close();
+Deno.test("openNodeData() doesn't recover a restored disk twice after an older release", async () => {
+  const { at, nodeData } = await withRuns({ restored: "monday" });
+  await nodeData.close();
   await startOlderRelease(at.disk);
-  assert.equal((await at.open({ ...CLUSTER, restored: "monday" })).storeId, store.storeId);
+  assert.equal((await at.open({ ...CLUSTER, restored: "monday" })).storeId, nodeData.storeId);
 });
 
-Deno.test("openStore() sets an old copy aside although an older release was started", async () => {
-  const { at, store } = await withRuns();
-  await store.becomeOldCopy(9_000);
-  store.release();
+Deno.test("openNodeData() sets an old copy aside although an older release was started", async () => {
+  const { at, nodeData } = await withRuns();
+  await nodeData.becomeOldCopy(9_000);
+  nodeData.release();
   await startOlderRelease(at.disk);
   const anew = await at.open(CLUSTER);
-  assert.notEqual(anew.storeId, store.storeId);
+  assert.notEqual(anew.storeId, nodeData.storeId);
   await anew.close();
   const again = await at.open(CLUSTER);
   assert.deepEqual([again.storeId, again.runs], [anew.storeId, []]);
 });
 
-Deno.test("openStore() names no date for an old copy that has none", async () => {
-  const { at, store } = await withRuns();
-  await store.becomeOldCopy(9_000);
-  store.release();
+Deno.test("openNodeData() names no date for an old copy that has none", async () => {
+  const { at, nodeData } = await withRuns();
+  await nodeData.becomeOldCopy(9_000);
+  nodeData.release();
   await at.open(CLUSTER);
   assert.match(at.lines.join(), /an old copy of the node's data, but the node has written until/);
 });
 
-Deno.test("openStore() trusts data after a start that was refused, and a reboot", async () => {
+Deno.test("openNodeData() trusts data after a start that was refused, and a reboot", async () => {
   const never = { fsync: "never" } as const;
   const at = machine();
-  const store = await at.open(never);
-  await store.started();
-  await store.close();
+  const nodeData = await at.open(never);
+  await nodeData.started();
+  await nodeData.close();
   await (await at.open(never)).undoStart();
   at.die(true);
   const again = await at.open(never, "boot 2");
-  assert.equal(again.storeId, store.storeId);
+  assert.equal(again.storeId, nodeData.storeId);
   // A refused start doesn't make the unsynced writes of the run before it durable.
   at.die();
   await (await at.open(never, "boot 2")).undoStart();
