@@ -16,8 +16,11 @@
  * | `streams/` | streams, buckets, forks, listings, StreamSnapshots and retention |
  * | `subscriptions/` | changes of subscriptions, leases, wakes and webhooks |
  * | `folds/` | setting folds, and running them on the leaders |
+ * | `later/` | delivering scheduled messages when they are due |
+ * | `copies/` | streams as the source or the target of a copy between clusters |
  * | `signals/` | messages to listeners that are never stored |
  * | `cold/` | preparing cold storage, and sharing it with other clusters |
+ * | `old_data/` | finding what earlier clusters have left on disks and in buckets |
  * | `backups/`, `recovery/` | making backups, and starting a cluster from one or from old data |
  *
  * @module

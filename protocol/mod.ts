@@ -1,6 +1,6 @@
 /**
- * What server and clients share: headers, offsets, error codes, and how to read paths and queries.
- * Imports no other folder and does no I/O.
+ * What the server shares with `ursulactl` and the console: headers, offsets, error codes, and how
+ * to read paths and queries. Imports no other folder and does no I/O.
  *
  * Begin with `path.ts`, which says what a URL refers to, and `errors.ts`. `admin/` has what nodes
  * exchange with `ursulactl` and the console, above all `admin/api.ts` and `admin/schemas/`.
