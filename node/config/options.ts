@@ -114,11 +114,11 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.integer(1, 256),
     fallback: (machine) => machine.cores,
     fallbackText: "automatic",
-    help: "CPU cores to use, each by one shard (thread)",
+    help: "CPU cores to use",
     details:
-      "By default, a node uses all cores, but at most one per 512 MiB of `--max-memory`, and only " +
-      "one where threads can't share a port: on macOS, on Windows, and if `deno` runs without " +
-      "`--unstable-net`. The number can change at any start.",
+      "Each runs one shard (thread). By default, a node uses all cores, but at most one per " +
+      "512 MiB of `--max-memory`, and only one where threads can't share a port: on macOS, on " +
+      "Windows, and if `deno` runs without `--unstable-net`. The number can change at any start.",
   },
   maxMemoryBytes: {
     flag: "max-memory",
