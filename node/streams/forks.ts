@@ -2,35 +2,28 @@ import {
   type CommandResult,
   isUnknown,
   type MaybePromise,
-  type ReadRequest,
   type ReadResult,
-  type Unavailable,
   UNKNOWN,
   unknownAsNoLeader,
 } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
-import type { CommandOf } from "../../stream/commands.ts";
 import type {
-  AppendStream,
-  CancelMessage,
   Command,
   CreateStream,
   DeleteStream,
-  Outcome,
   PathEntry,
   PendingUnlink,
   Reservation,
-  RetainStream,
   StreamKey,
 } from "../../stream/mod.ts";
 import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
 import { SubscriptionChanges } from "../subscriptions/changes.ts";
+import { ForkLinks, isMoved, isStreamMissing, type Moved } from "./fork_links.ts";
 
 /** Longest time between reserving a fork's path and creating the fork, in group time. */
 const RESERVATION_MS = 10_000;
 
-const NOT_FOUND: { readonly refused: "stream_not_found" } = { refused: "stream_not_found" };
 const RESERVED: CommandResult = { refused: "path_reserved" };
 const BUSY: CommandResult = { refused: "subscription_busy" };
 
@@ -51,6 +44,7 @@ const MISSING_SOURCE: StreamKey = "/";
  * it. If a create gets no result, its outcome is looked up.
  */
 export class Forks {
+  readonly links: ForkLinks;
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #subscriptions: SubscriptionChanges;
@@ -60,6 +54,7 @@ export class Forks {
   constructor(access: GroupAccess, clock: Clock) {
     this.#access = access;
     this.#clock = clock;
+    this.links = new ForkLinks(access, clock);
     this.#subscriptions = new SubscriptionChanges(access, clock);
   }
 
@@ -89,62 +84,14 @@ export class Forks {
     return RESERVED;
   }
 
-  /**
-   * Forwards a command to another group if the path links to a fork there.
-   *
-   * @param result the command's result in the path's home group
-   */
-  async submit(
-    result: CommandResult,
-    command: AppendStream | CancelMessage | RetainStream | CommandOf<"copy_step">,
-  ): Promise<CommandResult> {
-    const moved = await this.#linked(result, command.key);
-    return isMoved(moved) ? await this.#access.submit(moved.target, command) : moved;
-  }
-
-  /**
-   * Forwards a delete to another group if the path links to a fork there.
-   *
-   * @param homeResult the delete's result in the path's home group
-   */
-  async delete(homeResult: CommandResult, command: DeleteStream): Promise<CommandResult> {
-    const moved = await this.#linked(homeResult, command.key);
-    if (!isMoved(moved)) return moved;
-    const { target } = moved;
+  /** Deletes a fork in its group, and then the links to the forks that this has ended. */
+  async delete(target: number, command: DeleteStream): Promise<CommandResult> {
     const result = await this.#access.submit(target, command);
     if (!("ok" in result) || result.ok !== "deleted") return result;
     const errands = await this.#access.ask(target, "errands", { onlyUnlinks: true });
     if ("unavailable" in errands) return result;
     await Promise.all(errands.unlinks.map((errand) => this.#unlinkOnce(errand, target)));
     return result;
-  }
-
-  /** Forwards a read to the fork's group, which the path's home group has named in `homeResult`. */
-  async read(homeResult: Moved, request: ReadRequest): Promise<Exclude<ReadResult, Moved>> {
-    const moved = await completeLink(this.#access, this.#clock, request.key, homeResult);
-    if ("unavailable" in moved) return moved;
-    if (!moved.linked) return NOT_FOUND;
-    const result = await this.#access.read(moved.target, request);
-    return "ok" in result ? NOT_FOUND : result;
-  }
-
-  /** The group that has a stream; undefined if the stream doesn't exist. */
-  async findGroup(key: StreamKey): Promise<number | undefined | Unavailable> {
-    const home = this.#home(key);
-    const result = await this.#readFacts(home, key);
-    if ("unavailable" in result) return result;
-    if (!("ok" in result)) return "plan" in result ? home : undefined;
-    const moved = await completeLink(this.#access, this.#clock, key, result);
-    if ("unavailable" in moved) return moved;
-    return moved.linked ? moved.target : undefined;
-  }
-
-  /**
-   * Links the fork at a reserved path if it was created, so that requests for the path can
-   * continue.
-   */
-  async linkIfCreated(key: StreamKey): Promise<void> {
-    await findLink(this.#access, this.#clock, key);
   }
 
   /**
@@ -218,14 +165,16 @@ export class Forks {
     const there = await this.#readFacts(home, command.key);
     if ("unavailable" in there) return there;
     if ("ok" in there) {
-      const moved = await completeLink(this.#access, this.#clock, command.key, there);
+      const moved = await this.links.complete(command.key, there);
       if ("unavailable" in moved) return moved;
       return moved.linked ? await this.createAtLink(moved, command) : RESERVED;
     }
-    const found = await this.findGroup(source);
+    const found = await this.links.findGroup(source);
     if (typeof found === "object") return found;
     const target = found ?? groupOf(source, this.#access.groupCount);
-    if (target !== home && isFree(there)) return await this.#reserve(command, home, target);
+    if (target !== home && isStreamMissing(there)) {
+      return await this.#reserve(command, home, target);
+    }
     const result = await this.#access.submit(home, command);
     // Another fork has taken the path in the meantime.
     if (isMoved(result)) return RESERVED;
@@ -317,16 +266,6 @@ export class Forks {
     return "plan" in there ? { ok: "created", facts: there.plan.facts } : created;
   }
 
-  /**
-   * If a write found no stream in the path's home group, returns the path's link to a fork in
-   * another group, if there is one. Otherwise, returns the write's result unchanged.
-   */
-  async #linked(result: CommandResult, key: StreamKey): Promise<CommandResult> {
-    return isStreamMissing(result)
-      ? await findLink(this.#access, this.#clock, key) ?? result
-      : result;
-  }
-
   #submit(group: number, command: Command): Promise<CommandResult> {
     return submitUntilKnown(this.#access, this.#clock, group, command);
   }
@@ -346,60 +285,4 @@ function isReserved(result: CommandResult): boolean {
 
 function isSourceMissing(result: CommandResult): boolean {
   return "refused" in result && result.refused === "fork_source_not_found";
-}
-
-function isFree(result: ReadResult): boolean {
-  return "refused" in result && result.refused === "stream_not_found";
-}
-
-/** What a path's home group returns if the stream is, or will be, in another group. */
-export type Moved = Extract<Outcome, { ok: "moved" }>;
-
-/** Whether the request has to be sent to another group. */
-export function isMoved(result: CommandResult): result is Moved {
-  return "ok" in result && result.ok === "moved";
-}
-
-/**
- * Whether a write found no stream at its path. There can still be a fork; see {@linkcode findLink}.
- */
-export function isStreamMissing(result: CommandResult): boolean {
-  return "refused" in result && result.refused === "stream_not_found";
-}
-
-/**
- * Links a fork that exists, if it isn't linked yet. The node that created it may have stopped just
- * before that, and the sweep would only link it seconds later. Without this, the path could look
- * free first, and then have a stream that is older than that result.
- */
-export async function completeLink(
-  access: GroupAccess,
-  clock: Clock,
-  key: StreamKey,
-  moved: Moved,
-): Promise<Moved | Unavailable> {
-  const { linked, target, token } = moved;
-  if (linked) return moved;
-  const found = await access.ask(target, "link", { key });
-  if ("unavailable" in found) return found;
-  if (found.link?.token !== token) return moved;
-  const home = groupOf(key, access.groupCount);
-  const result = await submitUntilKnown(access, clock, home, { type: "link", key, token });
-  return "unavailable" in result ? unknownAsNoLeader(result) : { ...moved, linked: true };
-}
-
-/**
- * {@linkcode completeLink} for a path where a write found no stream; undefined if there is no fork.
- */
-export async function findLink(
-  access: GroupAccess,
-  clock: Clock,
-  key: StreamKey,
-): Promise<Moved | Unavailable | undefined> {
-  const home = groupOf(key, access.groupCount);
-  const there = await access.read(home, { key, from: "now", maxBytes: 0, touch: false });
-  if ("unavailable" in there) return there;
-  if (!("ok" in there)) return undefined;
-  const moved = await completeLink(access, clock, key, there);
-  return "unavailable" in moved || moved.linked ? moved : undefined;
 }

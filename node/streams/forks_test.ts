@@ -63,7 +63,7 @@ Deno.test("a fork lives with its source, and its own path leads to it", async ()
   assert.equal(said(await post(FORK, "mine")), "appended");
   assert.equal(said(await post(SOURCE, "theirs")), "appended");
   assert.deepEqual([await read(FORK), await read(SOURCE)], ["base.mine", "base.theirs"]);
-  assert.equal(await clock.until(forks.findGroup(FORK)), 0);
+  assert.equal(await clock.until(forks.links.findGroup(FORK)), 0);
   const found = await clock.until(
     Promise.resolve(streams.read({ key: FORK, from: "now", maxBytes: 0, touch: false })),
   );
@@ -75,14 +75,14 @@ Deno.test("a fork lives with its source, and its own path leads to it", async ()
   assert.equal(await clock.until(Promise.resolve(streams.watch(FORK, "another"))), undefined);
   assert.equal(said(await remove(FORK)), "deleted");
   assert.equal(await read(FORK), "stream_not_found");
-  assert.equal(await clock.until(forks.findGroup(FORK)), undefined);
+  assert.equal(await clock.until(forks.links.findGroup(FORK)), undefined);
 });
 
 Deno.test("a fork of a fork lives with both, and a fork in its home group needs no link", async () => {
   const { clock, access, put, read, forks } = await given();
   await put(FORK, SOURCE);
   assert.equal(said(await put(CHILD, FORK)), "created");
-  assert.equal(await clock.until(forks.findGroup(CHILD)), 0);
+  assert.equal(await clock.until(forks.links.findGroup(CHILD)), 0);
   access.sent.length = 0;
   assert.equal(said(await put(NEAR, CHILD)), "created");
   assert.deepEqual(access.sent, ["0 create"]);

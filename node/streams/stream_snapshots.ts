@@ -1,9 +1,4 @@
-import {
-  type CommandResult,
-  type ReadResult,
-  type Unavailable,
-  unknownAsNoLeader,
-} from "../../group/mod.ts";
+import { type CommandResult, type Unavailable, unknownAsNoLeader } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import {
   type ColdTier,
@@ -26,13 +21,12 @@ import {
   type StreamSnapshot,
 } from "../../stream/mod.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
-import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
+import { ForkLinks, type Moved, notMoved } from "./fork_links.ts";
 import { SnapshotGroup } from "./snapshot_group.ts";
 
 /** The part of a shard's limit for hot data that a snapshot can fill. The rest is for overhead. */
 const HOT_PART = 63 / 64;
 
-const NOT_FOUND = { refused: "stream_not_found" } as const;
 const STORE_UNAVAILABLE: Unavailable = { unavailable: "cold_unavailable" };
 
 /** A StreamSnapshot to publish, or a checkpoint to save. */
@@ -73,6 +67,7 @@ export class StreamSnapshots {
   readonly bytesMax: number;
   readonly #access: GroupAccess;
   readonly #clock: Clock;
+  readonly #links: ForkLinks;
   readonly #tier: ColdTier | undefined;
   readonly #failsHere: () => boolean;
 
@@ -92,30 +87,24 @@ export class StreamSnapshots {
     this.#failsHere = failsHere;
     this.#access = access;
     this.#clock = clock;
+    this.#links = new ForkLinks(access, clock);
     this.#tier = tier;
   }
 
   /** The StreamSnapshot at the beginning of a stream. As consistent as any read. */
-  async find(
+  find(
     key: StreamKey,
     incarnation: string | undefined,
     touch: boolean,
     wantsCheckpoint?: true,
   ): Promise<FoundSnapshot | SnapshotRefusal | Unavailable> {
     const request = { key, from: "now", maxBytes: 0, incarnation, touch, wantsCheckpoint } as const;
-    let group = groupOf(key, this.#access.groupCount);
-    let result: ReadResult = await this.#access.read(group, request);
-    if ("ok" in result) {
-      const moved = await completeLink(this.#access, this.#clock, key, result);
-      if ("unavailable" in moved) return moved;
-      if (!moved.linked) return NOT_FOUND;
-      group = moved.target;
-      result = await this.#access.read(group, request);
-      if ("ok" in result) return NOT_FOUND;
-    }
-    if (!("plan" in result)) return result;
-    const { facts, snapshot, checkpoint } = result.plan;
-    return { facts, snapshot, checkpoint, group };
+    return this.#links.read(key, async (group) => {
+      const result = await this.#access.read(group, request);
+      if (!("plan" in result)) return result;
+      const { facts, snapshot, checkpoint } = result.plan;
+      return { facts, snapshot, checkpoint, group };
+    });
   }
 
   /** Reads up to 1 MiB of a snapshot or checkpoint that `find()` has returned. */
@@ -137,11 +126,9 @@ export class StreamSnapshots {
 
   /** PUT of a snapshot or a checkpoint. */
   async publish(publication: Publication): Promise<Exclude<CommandResult, Moved>> {
-    const { key } = publication;
-    let result = await this.#publishIn(groupOf(key, this.#access.groupCount), publication);
-    if (isStreamMissing(result)) result = await findLink(this.#access, this.#clock, key) ?? result;
-    if (isMoved(result)) result = await this.#publishIn(result.target, publication);
-    return isMoved(result) ? NOT_FOUND : result;
+    const { key } = publication, send = (group: number) => this.#publishIn(group, publication);
+    const homeResult = await send(groupOf(key, this.#access.groupCount));
+    return notMoved(await this.#links.forwardWrite(key, homeResult, send));
   }
 
   async #publishIn(id: number, publication: Publication): Promise<CommandResult> {

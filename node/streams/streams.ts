@@ -38,21 +38,23 @@ import {
 import type { RoutedAppend } from "../routing/append_retries.ts";
 import { retryWhile } from "../routing/retry.ts";
 import type { Buckets, MissingBucket } from "./buckets.ts";
-import { completeLink, type Forks, isMoved, type Moved } from "./forks.ts";
+import { type ForkLinks, isMoved, isStreamMissing, type Moved } from "./fork_links.ts";
+import type { Forks } from "./forks.ts";
 import { NewStreams } from "./new_streams.ts";
 
 /** Maximum attempts to open a watch, which fails if the leader changes meanwhile. */
 const WATCH_TRIES_MAX = 3;
 
 /**
- * Streams by path. Finds the group that has a stream, also for forks in another group than their
- * path's. Only this class decides which group serves a request.
+ * Streams by path. A request goes to the home group of its path, from where `fork_links.ts` takes it
+ * to a fork in another group.
  */
 export class Streams {
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #buckets: Buckets;
   readonly #forks: Forks;
+  readonly #links: ForkLinks;
   readonly #feeds: Feeds;
   readonly newStreams: NewStreams;
   readonly busy: BusyStreams;
@@ -62,6 +64,7 @@ export class Streams {
     this.#clock = clock;
     this.#buckets = buckets;
     this.#forks = forks;
+    this.#links = forks.links;
     this.#feeds = new Feeds(access, fanOut);
     this.newStreams = new NewStreams(this.#feeds, access.groupCount, clock, fanOut);
     this.busy = new BusyStreams(clock, this.#feeds);
@@ -74,7 +77,7 @@ export class Streams {
 
   /** The group that has a stream; undefined if the stream doesn't exist. */
   findGroup(key: StreamKey): Promise<number | undefined | Unavailable> {
-    return this.#forks.findGroup(key);
+    return this.#links.findGroup(key);
   }
 
   /**
@@ -140,7 +143,7 @@ export class Streams {
     }
     return new Promise((resolve) => {
       this.#access.propose(this.homeOf(command.key), command, (result) => {
-        resolve(isElsewhere(result) ? this.#forks.submit(result, command) : result);
+        resolve(isElsewhere(result) ? this.#forward(result, command) : result);
       });
     });
   }
@@ -179,23 +182,27 @@ export class Streams {
   }
 
   /** Changes the limits of a stream, cancels one of its scheduled messages, or extends a copy. */
-  async change(
-    command: RetainStream | CancelMessage | CommandOf<"copy_step">,
-  ): Promise<CommandResult> {
+  async change(command: Change): Promise<CommandResult> {
     // A step that extends an existing copy goes to the group that has the unfinished copy (the
     // draft). Other steps can make the draft visible, which only the path's home group may do.
     if (command.type === "copy_step" && command.isExtension) {
       return await this.#submitToDraft(command);
     }
     const result = await this.#access.submit(this.homeOf(command.key), command);
-    return isElsewhere(result) ? await this.#forks.submit(result, command) : result;
+    return isElsewhere(result) ? await this.#forward(result, command) : result;
   }
 
   /** DELETE (protocol §5.4). */
   async delete(command: DeleteStream): Promise<CommandResult> {
     if (isDraft(command.key)) return await this.#submitToDraft(command);
     const result = await this.#access.submit(this.homeOf(command.key), command);
-    return isElsewhere(result) ? await this.#forks.delete(result, command) : result;
+    const send = (group: number) => this.#forks.delete(group, command);
+    return isElsewhere(result) ? await this.#links.forwardWrite(command.key, result, send) : result;
+  }
+
+  #forward(homeResult: CommandResult, command: RoutedAppend | Change): Promise<CommandResult> {
+    const send = (group: number) => this.#access.submit(group, command);
+    return this.#links.forwardWrite(command.key, homeResult, send);
   }
 
   async #submitToDraft(command: DeleteStream | CommandOf<"copy_step">): Promise<CommandResult> {
@@ -212,7 +219,10 @@ export class Streams {
 
   /** Begins a range read. The caller must end it. */
   beginRangeRead(request: RangeReadRequest): Promise<RangeRead | RangeReadRefusal> {
-    return RangeRead.begin(this.#access, this.#clock, request);
+    return this.#links.read(request.key, async (group) => {
+      const begun = await this.#access.ask(group, "begin_bootstrap", request);
+      return "bootstrap" in begun ? new RangeRead(this.#access, group, begun.bootstrap) : begun;
+    });
   }
 
   /**
@@ -252,7 +262,7 @@ export class Streams {
     touch: boolean,
     home: number,
   ): Promise<Feed | undefined> {
-    const group = await this.#forks.findGroup(key);
+    const group = await this.#links.findGroup(key);
     return typeof group === "number" && group !== home
       ? await this.#feeds.open(group, key, incarnation, touch)
       : undefined;
@@ -262,7 +272,8 @@ export class Streams {
     return await retryWhile(this.#clock, async () => {
       const result = await this.#access.submit(this.homeOf(command.key), command);
       if (isMoved(result)) return await this.#forks.createAtLink(result, command);
-      if (isReserved(result)) await this.#forks.linkIfCreated(command.key);
+      // If the fork has been created, this links it, which ends the reservation.
+      if (isReserved(result)) await this.#links.find(command.key);
       return result;
     }, isReserved);
   }
@@ -272,10 +283,15 @@ export class Streams {
     request: ReadRequest,
   ): MaybePromise<Exclude<ReadResult, Moved>> {
     if (!("ok" in result)) return result;
-    return this.#forks.read(result, request);
+    return this.#links.forwardRead(
+      request.key,
+      result,
+      (group) => this.#access.read(group, request),
+    );
   }
 }
 
+type Change = RetainStream | CancelMessage | CommandOf<"copy_step">;
 type Refused = Extract<CommandResult, { refused: unknown }>;
 
 const NOT_FOUND = { refused: "stream_not_found" } as const;
@@ -285,8 +301,7 @@ const BUCKET_BUSY: CommandResult = { refused: "bucket_busy" };
 
 /** Whether the stream is, or could be, stored outside the home group of its path. */
 function isElsewhere(result: CommandResult): boolean {
-  if ("ok" in result) return result.ok === "moved";
-  return "refused" in result && result.refused === "stream_not_found";
+  return isMoved(result) || isStreamMissing(result);
 }
 
 function isReserved(result: CommandResult): boolean {
@@ -313,28 +328,10 @@ export class RangeRead {
   readonly #group: number;
   readonly #start: RangeReadStart;
 
-  private constructor(access: GroupAccess, group: number, start: RangeReadStart) {
+  constructor(access: GroupAccess, group: number, start: RangeReadStart) {
     this.#access = access;
     this.#group = group;
     this.#start = start;
-  }
-
-  /** Begins a range read in the path's home group, or in the group of the fork at the path. */
-  static async begin(
-    access: GroupAccess,
-    clock: Clock,
-    request: RangeReadRequest,
-  ): Promise<RangeRead | RangeReadRefusal> {
-    const home = groupOf(request.key, access.groupCount);
-    const there = await access.ask(home, "begin_bootstrap", request);
-    if ("bootstrap" in there) return new RangeRead(access, home, there.bootstrap);
-    if (!("ok" in there)) return there;
-    const link = await completeLink(access, clock, request.key, there);
-    if ("unavailable" in link) return link;
-    if (!link.linked) return NOT_FOUND;
-    const moved = await access.ask(link.target, "begin_bootstrap", request);
-    if ("bootstrap" in moved) return new RangeRead(access, link.target, moved.bootstrap);
-    return "ok" in moved ? NOT_FOUND : moved;
   }
 
   /** The stream when the range read began. Its messages follow, from `earliest` to `tail`. */
