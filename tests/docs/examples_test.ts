@@ -61,7 +61,7 @@ Deno.test("the examples of README.md work twice", async () => {
   // Its first commands start this server and run this test.
   const [start, ...rest] = page.split("\n## ");
   assert.match(start ?? "", /^```sh\nnpm start .*\nnpm test .*\n```$/m);
-  assert.equal(await runExamples(rest.join("\n## "), "README.md", { twice: true }), 2);
+  assert.equal(await runExamples(rest.join("\n## "), "README.md", { twice: true }), 3);
 });
 
 Deno.test("docs/folds.md builds its modules like the tests", async () => {
