@@ -26,9 +26,9 @@ import { manyAnswersPython, multiWrite, tokenCost } from "./scenarios/many_answe
 import { oneWriter } from "./scenarios/one_writer.ts";
 import { overload } from "./scenarios/overload.ts";
 import { parked } from "./scenarios/parked.ts";
+import { routes } from "./scenarios/routes.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { shardBalance } from "./scenarios/shard_balance.ts";
-import { snapshots } from "./scenarios/snapshots.ts";
 import { restart, start } from "./scenarios/start.ts";
 import { startMemory } from "./scenarios/start_memory.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
@@ -56,7 +56,7 @@ const SCENARIOS: Scenario[] = [
   startMemory,
   threeNodes,
   latency,
-  snapshots,
+  routes,
   firstLoad,
   failover,
   idleTraffic,
@@ -70,7 +70,7 @@ scenarios (all when none is named):
 ${SCENARIOS.map(({ name, about }) => `  ${name.padEnd(18)} ${about}`).join("\n")}
 
 options:
-  --rounds N    measurements of each server, of which the median counts (${ROUNDS_MIN})
+  --rounds N    measurements of each server, of which the median counts (as published, mostly ${ROUNDS_MIN})
   --seconds N   length of one measurement (5)
   --patience N  seconds to wait for other processes to leave the cores alone (30)
   --save        save the results for bench/README.md; without scenarios, repeat all saved runs
@@ -101,7 +101,7 @@ function commandLine() {
       args: Deno.args,
       allowPositionals: true,
       options: {
-        rounds: { type: "string", default: `${ROUNDS_MIN}` },
+        rounds: { type: "string" },
         seconds: { type: "string", default: "5" },
         patience: { type: "string", default: "30" },
         save: { type: "boolean", default: false },
@@ -135,21 +135,26 @@ async function main(): Promise<void> {
   const unfit = machineIsUnfit() ?? await wrkIsAbsent();
   if (unfit !== undefined) fail(unfit);
 
+  const rounds = values.rounds === undefined ? undefined : positive("rounds", values.rounds);
   const settings: Settings = {
-    rounds: positive("rounds", values.rounds),
+    rounds: rounds ?? ROUNDS_MIN,
     seconds: positive("seconds", values.seconds),
     patienceMs: seconds("patience", values.patience) * 1000,
     progress: (line) => console.error(`  ${line}`),
   };
   const isRepeat = values.save && positionals.length === 0;
   for (const { name, roundsMin = ROUNDS_MIN } of values.save && !isRepeat ? scenarios : []) {
-    if (settings.rounds < roundsMin) fail(`--save needs ${roundsMin} rounds or more for ${name}`);
+    if ((rounds ?? roundsMin) < roundsMin) {
+      fail(`--save needs ${roundsMin} rounds or more for ${name}`);
+    }
   }
   const chapters: Chapter[] = [];
   const unsaved: string[] = [];
   for (const scenario of scenarios) {
     console.error(`${scenario.name}: ${scenario.about}`);
-    const own = isRepeat ? asPublished(scenario, settings) : settings;
+    const own = isRepeat
+      ? asPublished(scenario, settings)
+      : { ...settings, rounds: rounds ?? scenario.roundsMin ?? ROUNDS_MIN };
     const samples = await scenario.run(own);
     chapters.push({ scenario, samples });
     const problem = values.save && await saveResult(scenario, own, samples);

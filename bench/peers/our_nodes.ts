@@ -4,6 +4,7 @@
  * @module
  */
 
+import { groupOf } from "../../shard/assignment.ts";
 import { fromNpmPackage } from "../../tests/nodejs/program.ts";
 import { CORES } from "./cores.ts";
 import { NODES, type RunningNodes } from "./nodes.ts";
@@ -149,6 +150,17 @@ export class OurNodes implements RunningNodes {
       this.#found[at] = String(reason);
       return undefined;
     }
+  }
+
+  /** Returns a function that finds the port of the present leader of a `bucket/stream`. */
+  async leaders(): Promise<(key: string) => number> {
+    const groups = await this.groups(0) ?? [];
+    return (key) => {
+      const group = groupOf(key, this.#groups ?? GROUPS);
+      const port = this.#ports[(groups.find(({ id }) => id === group)?.leader_id ?? 0) - 1];
+      if (port === undefined) throw new Error(`${key} has no leader (${this.#found[0]})`);
+      return port;
+    };
   }
 
   /** Polls until a condition holds. @throws {Error} after the timeout */

@@ -1,7 +1,9 @@
 /** The table that opens `bench/README.md`: where this server is ahead of its peers, and behind. @module */
 
+import { ROUTES, WIDTHS } from "../load/routes.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
+import { figureOf, MEAN } from "../scenarios/routes.ts";
 import {
   CLUSTERS,
   format,
@@ -36,9 +38,7 @@ const COMPARISONS: readonly Comparison[] = [
   ["Three nodes, 500 appends a second: p99", RUST, "latency", "500/s p99 ms", CLUSTERS],
   ["Three nodes, just started: p99", RUST, "latency", "cold p99 ms", CLUSTERS],
   ["Three saturated nodes: CPU per append", RUST, "three-nodes", "64: CPU µs", CLUSTERS],
-  ["Publishing a snapshot of 1 MB", RUST, "snapshots", "1 MB: publish ms", CLUSTERS],
-  ["Publishing a snapshot of 10 MB", RUST, "snapshots", "10 MB: publish ms", CLUSTERS],
-  ["A bootstrap with a snapshot of 1 MB", RUST, "snapshots", "1 MB: bootstrap ms", CLUSTERS],
+  ...WIDTHS.map((width) => request(MEAN, width, "All requests, geometric mean")),
   ["One node: CPU per append", RUST, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per append", OFFICIAL, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per token, without readers", "Redis", "multi-write", "server µs", MULTI_WRITERS],
@@ -71,13 +71,16 @@ const COMPARISONS: readonly Comparison[] = [
 
 export const STANDINGS_HEAD = ["Time or cost", "Peer", "On Node", "On Deno", "Machine"];
 
-/** Returns a row for each comparison. */
+/** Returns a row for each comparison, and for each request in which a runtime is behind. */
 export function standings(): string[][] {
-  return COMPARISONS.map(([title, peer, scenario, figure, subjects]) => {
-    const rounds = (label: string) => roundsOf(scenario, subjects[label] ?? label, figure);
-    const cells = ["On Node", "On Deno"].map((label) => standingOf(rounds(label), rounds(peer)));
-    return [title, peer, ...cells, machineOf(scenario)];
-  });
+  const requests = WIDTHS.flatMap((width) => ROUTES.map(({ name }) => request(name, width)));
+  return [...COMPARISONS, ...requests.filter(isBehind)].map(
+    ([title, peer, scenario, figure, subjects]) => {
+      const rounds = (label: string) => roundsOf(scenario, subjects[label] ?? label, figure);
+      const cells = ["On Node", "On Deno"].map((label) => standingOf(rounds(label), rounds(peer)));
+      return [title, peer, ...cells, machineOf(scenario)];
+    },
+  );
 }
 
 /** Returns the ratio of the medians, and who leads. Overlapping ranges don't prove a lead. */
@@ -86,6 +89,15 @@ export function standingOf(ours: number[], theirs: number[]): string {
   const isProven = Math.max(...ours) < Math.min(...theirs) ||
     Math.min(...ours) > Math.max(...theirs);
   return `${format(ratio)}× ${isProven ? `**${standing}**` : `(${standing})`}`;
+}
+
+function isBehind([, peer, scenario, figure, subjects]: Comparison): boolean {
+  const time = (label: string) => median(roundsOf(scenario, subjects[label] ?? label, figure));
+  return Math.max(time("On Node"), time("On Deno")) >= time(peer);
+}
+
+function request(route: string, width: number, title = route): Comparison {
+  return [`${title}: ${width} at a time`, RUST, "routes", figureOf(route, width), CLUSTERS];
 }
 
 function readers(count: number): Record<string, string> {

@@ -1,13 +1,14 @@
 /** The tables of `bench/README.md` and of the project's README. @module */
 
 import { withTable } from "../../docs/generators/page_table.ts";
+import { ROUTES, WIDTHS } from "../load/routes.ts";
 import { RUNTIMES } from "../peers/ours.ts";
 import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
 import { GROWTHS } from "../scenarios/garbage_collection.ts";
 import { ACTIVITIES } from "../scenarios/neighbors.ts";
-import { MEGABYTES } from "../scenarios/snapshots.ts";
+import { figureOf, MEAN } from "../scenarios/routes.ts";
 import {
   cellOf,
   CLUSTERS,
@@ -49,13 +50,15 @@ const NEIGHBOR_COLUMNS = {
   "Read p99, ms": "read p99 ms",
   "Longest turn, ms": "longest turn ms",
 };
+const ROUTES_HEAD = [
+  "Request",
+  ...WIDTHS.flatMap((width) => [`Rust, ${width} at a time, ms`, "Node", "Deno"]),
+];
 const PERCENTILES = { "Median, ms": "p50 ms", "p99, ms": "p99 ms" };
 
 const TABLES: readonly Table[] = [
   latencyAt(500),
   latencyAt(2_000, { "p99 of the first 8 s, ms": "cold p99 ms" }),
-  snapshotsOf("Publishing", "publish ms"),
-  snapshotsOf("Bootstraps", "bootstrap ms"),
   loadOf("First load", "first"),
   loadOf("Repeated load", "repeated"),
   {
@@ -281,6 +284,7 @@ export function benchmarksPage(): string {
     ]);
     page = withTable(page, heading, [corner, ...Object.keys(columns)], cells, captionOf(scenario));
   }
+  page = withTable(page, "Requests", ROUTES_HEAD, requests(), captionOf("routes"));
   const neighborsHead = ["Activity", ...Object.keys(NEIGHBOR_COLUMNS)];
   page = withTable(page, "Noisy neighbors", neighborsHead, neighbors(), captionOf("greedy"));
   page = withTable(page, "Summary", STANDINGS_HEAD, standings());
@@ -305,6 +309,18 @@ export function readmePage(): string {
     ["Load", ...Object.keys(SINGLE_NODES)],
     [latency(500), latency(2_000), ["One node on one core: appends a second", ...rates]],
   );
+}
+
+/** A row for each request of `routes`: the peer's time, and ours as a multiple of it. */
+function requests(): string[][] {
+  return [...ROUTES.map(({ name }) => name), MEAN].map((name) => [
+    name === MEAN ? `**${name}**` : name,
+    ...WIDTHS.flatMap((width) => {
+      const [node = NaN, deno = NaN, rust = NaN] = Object.values(CLUSTERS)
+        .map((subject) => median(roundsOf("routes", subject, figureOf(name, width))));
+      return [format(rust), `${format(node / rust)}×`, `${format(deno / rust)}×`];
+    }),
+  ]);
 }
 
 /** A row for each activity of `greedy`, with both runtimes in each cell. */
@@ -342,13 +358,6 @@ function latencyAt(rate: number, more: Table["columns"] = {}): Table {
   };
   const corner = `${format(rate)} a second`;
   return { heading: "Latency", scenario: "latency", corner, rows: CLUSTERS, columns };
-}
-
-function snapshotsOf(corner: string, figure: string): Table {
-  const columns = Object.fromEntries(
-    MEGABYTES.map((size) => [`${size} MB, ms`, `${size} MB: ${figure}`]),
-  );
-  return { heading: "Snapshots", scenario: "snapshots", corner, rows: CLUSTERS, columns };
 }
 
 function loadOf(corner: string, load: string): Table {
