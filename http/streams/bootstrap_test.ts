@@ -154,6 +154,22 @@ Deno.test("bootstrap() sends a part for each message, of text, bytes and JSON", 
   await node.close();
 });
 
+Deno.test("bootstrap() only streams a long body, and ends the range read of a short one", async () => {
+  const node = await given();
+  await node.make("demo/a", ["[1,2]"], JSON_TYPE);
+  await node.publish("demo/a", 2, "state");
+  const reads = () => groupOfKey(node, "demo/a").rangeReads.sessions.size;
+  const short = await node.ask("GET", "/demo/a/bootstrap", undefined, {});
+  assert.equal(reads(), 0);
+  assert.deepEqual((await bodyOf(node, short)).map(({ bytes }) => textOf(bytes)), ["state", "2"]);
+  // These take 2 kB, but the headers of their parts over 100 kB.
+  await post(node, "demo/a", JSON.stringify(Array(1_000).fill(3)), JSON_TYPE);
+  const long = await node.ask("GET", "/demo/a/bootstrap", undefined, {});
+  assert.equal(reads(), 1);
+  assert.equal((await bodyOf(node, long)).length, 1_002);
+  await node.close();
+});
+
 Deno.test("bootstrap() says that a stream is closed, and HEAD has the same headers", async () => {
   const node = await given();
   await node.make("demo/a", ["one"]);

@@ -1,6 +1,7 @@
 import { type Stretch, STRETCH_BYTES } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { RangeRead } from "../../node/streams/streams.ts";
+import { joinBytes } from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import { type HeaderMap, type Reply, respond } from "../reply.ts";
 import { COMPRESSED_BYTES_MIN, markGzip } from "../transport/compress.ts";
@@ -11,7 +12,7 @@ import {
   SAVED_PART_MIN,
   segmentOf,
 } from "../transport/gzip_segments.ts";
-import type { Holding, Outgoing, Piece } from "../transport/outgoing.ts";
+import { type Holding, type Outgoing, type Piece, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import { CHUNK_BYTES, type MultipartMessages } from "./multipart.ts";
 import { PIECE_BYTES, SnapshotPieces } from "./snapshot_pieces.ts";
 import { hasRoomToCompress, SnapshotSegments } from "./snapshot_segments.ts";
@@ -82,7 +83,10 @@ export class MultipartChunks {
     const isCompressed = pieces instanceof SnapshotSegments ||
       (acceptsGzip && await this.#messagesCompress());
     if (pieces === undefined) this.#prefetch();
-    if (!isCompressed) return respond(200, headers, this.#body(() => this.#next()));
+    if (!isCompressed) {
+      const body = await this.#isShort() ? await this.#whole() : this.#body(() => this.#next());
+      return respond(200, headers, body);
+    }
     markGzip(headers);
     return respond(200, headers, this.#body(gzipPieces(() => this.#nextSegment())));
   }
@@ -91,14 +95,44 @@ export class MultipartChunks {
   async #messagesCompress(): Promise<boolean> {
     const messageBytes = this.#bytesLeft;
     if (!hasRoomToCompress(this.#outgoing, messageBytes)) return false;
-    this.#prefetch();
-    const first = await this.#ahead?.catch(() => undefined);
-    if (first === undefined || !("bytes" in first)) return false;
+    const first = await this.#firstStretch();
+    if (first === undefined) return false;
     const { bytes, ends } = first, stretches = messageBytes / bytes.length;
     const openingBytes = ends.length * this.#parts.openingBytes * stretches;
     const savedBytes = openingBytes + (compresses(bytes) ? messageBytes / 2 : 0);
     const length = (this.#snapshot?.length ?? 0) + messageBytes + openingBytes;
     return length >= COMPRESSED_BYTES_MIN && savedBytes >= length * SAVED_PART_MIN;
+  }
+
+  /** Whether all of the body is at hand, and so short that it needn't be streamed. */
+  async #isShort(): Promise<boolean> {
+    const messageBytes = this.#bytesLeft, length = (this.#snapshot?.length ?? 0) + messageBytes;
+    if (length > REPLY_BYTES_MIN) return false;
+    if (messageBytes === 0) return true;
+    const first = await this.#firstStretch();
+    return first?.bytes.length === messageBytes &&
+      length + first.ends.length * this.#parts.openingBytes <= REPLY_BYTES_MIN;
+  }
+
+  /** Returns undefined if there is none, or if it can't be had now. The body reports a failure. */
+  async #firstStretch(): Promise<Stretch | undefined> {
+    this.#prefetch();
+    const first = await this.#ahead?.catch(() => undefined);
+    return first !== undefined && "bytes" in first ? first : undefined;
+  }
+
+  /** Joins a short body, which then takes one write instead of five. */
+  async #whole(): Promise<Uint8Array> {
+    const pieces: Uint8Array[] = [];
+    try {
+      for (;;) {
+        const { piece, isLast } = await this.#next();
+        pieces.push(piece);
+        if (isLast) return joinBytes(pieces);
+      }
+    } finally {
+      this.#end();
+    }
   }
 
   #body(next: () => Promise<Piece>): ReadableStream<Uint8Array> {
