@@ -139,7 +139,7 @@ function finish(to: ServerResponse, bytes?: Uint8Array): void {
     to.end(bytes);
     // The end of a streamed body may wait behind a full send buffer, whose progress Node can't see.
     const timeoutMs = bytes === undefined ? DRAIN_MS_MAX : STALL_MS;
-    if (!to.writableFinished) to.setTimeout(timeoutMs, () => to.destroy());
+    if (!isSent(to)) to.setTimeout(timeoutMs, () => to.destroy());
     const stream = req.complete ? undefined : streamOf(to);
     if (stream?.endAfterHeaders === false) stopUpload(stream);
     return;
@@ -168,6 +168,15 @@ function stopUpload(stream: Http2ServerResponse["stream"]): void {
     else setTimeout(check, backoffMs(SENT_BACKOFF, round), round + 1);
   };
   setImmediate(check, 1);
+}
+
+/**
+ * Whether the kernel has the whole response. With HTTP/1, `writableFinished` only says so a tick
+ * later.
+ */
+export function isSent(to: ServerResponse): boolean {
+  if (to.req.httpVersionMajor === 2) return to.writableFinished;
+  return to.writableEnded && to.writableLength === 0;
 }
 
 function isGone(to: ServerResponse): boolean {

@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { HttpHeaders, HttpRequest } from "../request.ts";
+import type { HttpRequest } from "../request.ts";
+import { NodejsHeaders } from "./nodejs_headers.ts";
 
 /**
  * A request that has arrived at a server of Node. Creating a `Request` would take longer than an
@@ -8,7 +9,7 @@ import type { HttpHeaders, HttpRequest } from "../request.ts";
  */
 export class NodejsRequest implements HttpRequest {
   readonly method: string;
-  readonly headers: HttpHeaders;
+  readonly headers: NodejsHeaders;
   readonly #message: IncomingMessage;
   readonly #scheme: string;
   readonly #to: ServerResponse;
@@ -30,7 +31,7 @@ export class NodejsRequest implements HttpRequest {
     this.#to = to;
     this.#isAwaited = expectsContinue;
     this.method = message.method ?? "GET";
-    this.headers = new NodejsHeaders(message.headers);
+    this.headers = new NodejsHeaders(message);
   }
 
   /** Aborts when the client disconnects before it has the whole response. */
@@ -55,9 +56,8 @@ export class NodejsRequest implements HttpRequest {
 
   get body(): ReadableStream<Uint8Array<ArrayBuffer>> | null {
     if (this.#body !== undefined) return this.#body;
-    const { headers, httpVersionMajor } = this.#message;
-    const isSent = headers["content-length"] !== undefined ||
-      headers["transfer-encoding"] !== undefined ||
+    const { headers } = this, { httpVersionMajor } = this.#message;
+    const isSent = headers.has("content-length") || headers.has("transfer-encoding") ||
       (httpVersionMajor === 2 && this.method !== "GET" && this.method !== "HEAD");
     if (!isSent) return this.#body = null;
     return this.#body = this.#stream();
@@ -129,42 +129,22 @@ export class NodejsRequest implements HttpRequest {
     if (message.destroyed) return broken();
     this.#failBody = fail;
     // With HTTP/2, a truncated body also emits `end`, so check whether the request was aborted.
-    message.once("end", () => message.aborted ? broken() : done());
-    message.once("error", fail);
-    message.once("close", () => message.complete || broken());
+    // These events only occur once anyway, and `on()` is cheaper than `once()`.
+    message.on("end", () => message.aborted ? broken() : done());
+    message.on("error", fail);
+    message.on("close", () => message.complete || broken());
   }
 
   #findUrl(): string {
-    const { url = "/", headers } = this.#message;
+    const { headers } = this, { url = "/" } = this.#message;
     // Clients can send an absolute URL, as they would to a proxy.
     if (!url.startsWith("/")) return url;
-    return `${this.#scheme}://${headers.host ?? headers[":authority"] ?? "localhost"}${url}`;
+    const authority = headers.get("host") ?? headers.get(":authority") ?? "localhost";
+    return `${this.#scheme}://${authority}${url}`;
   }
 }
 
 function join(pieces: Buffer<ArrayBuffer>[]): Uint8Array<ArrayBuffer> {
   const all = pieces.length === 1 ? pieces[0] as Buffer<ArrayBuffer> : Buffer.concat(pieces);
   return new Uint8Array(all.buffer, all.byteOffset, all.length);
-}
-
-class NodejsHeaders implements HttpHeaders {
-  readonly #fields: IncomingMessage["headers"];
-
-  constructor(fields: IncomingMessage["headers"]) {
-    this.#fields = fields;
-  }
-
-  get(name: string): string | null {
-    const value = this.#fields[name];
-    return Array.isArray(value) ? value.join(", ") : value ?? null;
-  }
-
-  has(name: string): boolean {
-    return this.#fields[name] !== undefined;
-  }
-
-  /** Leaves out the pseudo-headers of HTTP/2. */
-  keys(): ReturnType<HttpHeaders["keys"]> {
-    return Object.keys(this.#fields).values().filter((name) => !name.startsWith(":"));
-  }
 }

@@ -13,7 +13,7 @@ import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Handler } from "../handler.ts";
 import { HTTP2_WINDOW_BYTES } from "../request.ts";
 import { deferPipelined } from "./nodejs_pipeline.ts";
-import { NodejsArrival, send } from "./nodejs_reply.ts";
+import { isSent, NodejsArrival, send } from "./nodejs_reply.ts";
 import { NodejsRequest } from "./nodejs_request.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 
@@ -200,7 +200,7 @@ class NodejsServer implements HttpServer {
     this.#handle(request, new NodejsArrival(remoteAddr, to)).then((reply) => {
       if (this.#isStopping) to.shouldKeepAlive = false;
       send(reply, to);
-      if (to.writableFinished) this.#release(socket, request);
+      if (isSent(to)) this.#release(socket, request);
       else to.once("close", () => this.#release(socket, request));
     }, () => to.destroy());
   }

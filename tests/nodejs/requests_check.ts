@@ -114,3 +114,32 @@ test("a request behind a response that closes the connection is ignored", LIMIT,
   });
   assert.equal(handled, 1);
 });
+
+test("headers ignore case, are joined if repeated, and can have any name", LIMIT, async () => {
+  let seen: HttpRequest | undefined;
+  await withConnection((request) => {
+    seen = request;
+    return Promise.resolve(respond(204, {}));
+  }, async (socket) => {
+    const lines = [
+      ...["Producer-Seq:", "PRODUCER-SEQ: 1", "Content-Type: a/b", "content-type: c/d"],
+      ...["Cookie: a=1", "cookie: b=2", "Set-Cookie: c", "Set-Cookie: d", "Empty:"],
+      ...["Constructor: 1", "constructor: 2", "__proto__: 3"],
+    ];
+    await ask(socket, `${HEAD}${lines.join("\r\n")}\r\n\r\n`);
+  });
+  assert.ok(seen);
+  const { headers } = seen;
+  assert.deepEqual(Array.from(headers.keys(), (name) => [name, headers.get(name)]), [
+    ["host", "a"],
+    ["producer-seq", ", 1"],
+    ["content-type", "a/b, c/d"],
+    ["cookie", "a=1; b=2"],
+    ["set-cookie", "c, d"],
+    ["empty", ""],
+    ["constructor", "1, 2"],
+    ["__proto__", "3"],
+  ]);
+  assert.equal(headers.has("empty"), true);
+  assert.deepEqual([headers.has("valueOf"), headers.get("valueOf")], [false, null]);
+});
