@@ -2,6 +2,7 @@ import { setSocketOptions } from "../../io/connections.ts";
 import type { Handler } from "../handler.ts";
 import { responseOf } from "./response.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
+import type { Arrival } from "./stalled_clients.ts";
 
 /** How many new connections can wait at each socket. With Deno's 511, a crowd has to retry. */
 const BACKLOG = 4_096;
@@ -18,7 +19,7 @@ export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer
       ...(reusePort ? { reusePort } : {}),
       ...(tls === undefined ? {} : { cert: tls.certificate, key: tls.key }),
       onListen() {},
-    }, (request, arrival) => {
+    }, (request, info) => {
       // Set the socket options again at the first request. Connections that were made before
       // the call below haven't inherited them from the listening socket.
       if (isFirstRequest) setSocketOptions(own);
@@ -27,7 +28,7 @@ export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer
       if (request.method !== "GET" && !request.headers.has("host")) {
         Object.assign(request, { sharesWindow: true });
       }
-      return handle(request, arrival).then(responseOf);
+      return handle(request, new DenoArrival(info)).then(responseOf);
     });
   const first = listen(options.port), servers = [first];
   const { hostname: host, port: own } = first.addr;
@@ -43,4 +44,22 @@ export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer
     finished: Promise.all(servers.map(({ finished }) => finished)).then(() => {}),
     shutdown: () => Promise.all(servers.map((server) => server.shutdown())).then(() => {}),
   };
+}
+
+/** The client of a request. Keeps its address, which Deno would format anew on each access. */
+class DenoArrival implements Arrival {
+  readonly #info: Deno.ServeHandlerInfo<Deno.NetAddr>;
+  #remoteAddr: Deno.NetAddr | undefined;
+
+  constructor(info: Deno.ServeHandlerInfo<Deno.NetAddr>) {
+    this.#info = info;
+  }
+
+  get remoteAddr(): Deno.NetAddr {
+    return this.#remoteAddr ??= this.#info.remoteAddr;
+  }
+
+  get completed(): Promise<void> {
+    return this.#info.completed;
+  }
 }

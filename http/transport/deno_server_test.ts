@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { SystemClock } from "../../io/clock.ts";
 import { eventually } from "../../tests/eventually.ts";
-import { RawConnection, request } from "../../tests/http/raw.ts";
+import { exchange, RawConnection, request } from "../../tests/http/raw.ts";
 import { respond } from "../reply.ts";
 import { Outgoing } from "./outgoing.ts";
 import { listen } from "./serve.ts";
@@ -71,4 +71,20 @@ Deno.test("a body doesn't stay counted if its client has left before the respons
   }
   await eventually(() => server.counts.responses === 1, "the response is made");
   await server.isFree();
+});
+
+Deno.test("a response without a body has its status and headers", async () => {
+  const listener = await listen(
+    ({ url }) => Promise.resolve(respond(Number(url.slice(-3)), { one: "1", two: "2" })),
+    { hostname: "127.0.0.1", port: 0, shared: false, log: () => {} },
+  );
+  try {
+    for (const status of [200, 202, 204, 304]) {
+      const answer = await exchange(listener, request("POST", `/${status}`));
+      const seen = [answer?.status, answer?.headers.get("one"), answer?.headers.get("two")];
+      assert.deepEqual(seen, [status, "1", "2"]);
+    }
+  } finally {
+    await listener.stop();
+  }
 });
