@@ -65,7 +65,8 @@ export class Fairness {
   readonly #fanOut: Pick<FanOut, "startHeavy" | "charge">;
   readonly #waiting: RoundRobin<Waiter>;
   readonly #shares = new LruCache<Share>(SHARES_MAX);
-  #lastCaller: string | undefined;
+  /** Saves building and hashing a name while one caller sends all requests. */
+  #last: { readonly caller: string; readonly kind: string; readonly share: Share } | undefined;
   #contestedUntilMs = -Infinity;
   /** Ticks whenever a request enters or leaves the queue. */
   readonly #waitClock = new StallFreeClock(TURN_MS_MAX);
@@ -89,14 +90,16 @@ export class Fairness {
 
   /** A caller has a separate share for reads, so that its other requests never wait behind them. */
   shareOf(caller: string, kind: "reads" | "others", nowMs: number): Share {
-    if (caller !== (this.#lastCaller ?? caller)) this.#contestedUntilMs = nowMs + PRESENT_MS;
-    this.#lastCaller = caller;
+    const last = this.#last;
+    if (last !== undefined && last.caller !== caller) this.#contestedUntilMs = nowMs + PRESENT_MS;
+    else if (last?.kind === kind) return last.share;
     const name = `${kind} ${caller}`;
     let share = this.#shares.get(name);
     if (share === undefined) {
       share = new Share(name);
       this.#shares.set(name, share);
     }
+    this.#last = { caller, kind, share };
     return share;
   }
 
