@@ -72,6 +72,10 @@ export function long<A extends unknown[]>(
   };
 }
 
+/** Common values for `nextStep`. */
+export const UNCHANGED = (): string => "nothing was changed";
+export const UNFINISHED = (): string => "a part may be done; run this again to finish the rest";
+
 /** What a command still waits for. */
 export interface Pending {
   /** A human-readable description. */

@@ -14,9 +14,9 @@
  * @module
  */
 
-// To read the code, begin with `program.ts`, which defines all commands and their options. `verbs/`
-// has what each command does. They talk to one node with `client.ts`, to all with `cluster.ts`, and
-// reach the terminal and files only through `machine.ts`, so that tests can replace these.
+// To read the code, begin with `program.ts`, which lists all commands. `verbs/` has the options and
+// the code of each. They talk to one node with `client.ts`, to all with `cluster.ts`, and reach the
+// terminal and files only through `machine.ts`, so that tests can replace these.
 
 import process from "node:process";
 import { endWithNpm } from "../io/npm.js";

@@ -9,8 +9,9 @@ import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { parseJson } from "../http.ts";
 import { inUtf8, SPLIT_ADVICE, wholeOf } from "../lines.ts";
-import { type Amount, BARE_AGE_MS_MIN } from "../options.ts";
+import { type Amount, BARE_AGE_MS_MIN, parseAge, parseDuration } from "../options.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
+import { DRY_RUN, flag, type Verb } from "../verb.ts";
 
 /** Options of {@linkcode append}. */
 export interface AppendOptions {
@@ -37,8 +38,33 @@ const DEFAULT_TYPE = "application/octet-stream";
 /** No server accepts a larger message. */
 const BODY_BYTES_MAX = 128 << 20;
 
+export const APPEND_VERB: Verb = {
+  synopsis: "append <stream>",
+  description: "append standard input to a stream",
+  options: [
+    flag("--lines", "append each line as a separate message"),
+    flag("--stream", "append the input as it arrives, in messages of up to 64 KiB")
+      .conflicts("lines"),
+    flag("--close", "close the stream at the end of the input, but not after an error"),
+    flag("--create", "create the stream if it does not exist"),
+    flag(
+      "--content-type <type>",
+      "content type of a new stream, or of one that the token can't read " +
+        "(default: application/octet-stream)",
+    ),
+    flag("--expires-in <duration>", "if --create creates the stream: delete it after this time")
+      .argParser(parseAge),
+    flag("--delay <duration>", "schedule the message for delivery after this delay, such as 10m")
+      .argParser(parseDuration),
+    flag("--at <time>", "schedule the message for this time, such as 2030-01-31T14:05:00Z"),
+    flag("--key <key>", "with --delay or --at: replace the scheduled message that has this key"),
+    DRY_RUN,
+  ],
+  run: append,
+};
+
 /** Appends standard input to a stream: as one message, as one for each line, or as it arrives. */
-export async function append(
+async function append(
   context: Context,
   name: string,
   options: AppendOptions,

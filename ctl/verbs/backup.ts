@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "commander";
+import { Argument, InvalidArgumentError, type Option } from "commander";
 import {
   type BackupManifest,
   type BackupSummary,
@@ -13,19 +13,21 @@ import type { BucketOptions } from "../backup_store.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
-import { long, LongCommand } from "../long_command.ts";
+import { long, LongCommand, UNCHANGED } from "../long_command.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
+import { parseCount } from "../options.ts";
 import { plural } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
 import { shellWord } from "../shell.ts";
+import { DRY_RUN, flag, type Verb } from "../verb.ts";
 import { groupIds } from "../view.ts";
 import { deleteBackup, list, prune, timeText, verify } from "./backups.ts";
 
 /** The subcommands of `backup`. Without one, it creates a backup. */
-export const BACKUP_ACTIONS = ["ls", "verify", "prune"] as const;
+const BACKUP_ACTIONS = ["ls", "verify", "prune"] as const;
 
 /** Validates the first argument of `backup`, where users often put a folder by mistake. */
-export function parseBackupAction(text: string): string {
+function parseBackupAction(text: string): string {
   if (BACKUP_ACTIONS.some((action) => action === text)) return text;
   const folder = /[./]/.test(text) && !text.includes("://") ? shellWord(text) : "FOLDER";
   throw new InvalidArgumentError(
@@ -47,8 +49,39 @@ export interface BackupOptions extends BucketOptions {
 /** The maximum number of backups to try, if the files of one after another can't be fetched. */
 const ATTEMPTS_MAX = 5;
 
+/** Options that name an S3 bucket with backups. */
+export const BUCKET_FLAGS: readonly Option[] = [
+  flag("--cold-root <prefix>", "prefix of all keys in the S3 bucket"),
+  flag("--cold-s3-region <name>", "region of the S3 bucket"),
+  flag("--cold-s3-endpoint <url>", "URL of an S3-compatible store"),
+  flag("--cold-s3-addressing-style <style>", "path, or virtual to put the bucket in the host name"),
+  flag(
+    "--cold-s3-access-key-id <id>",
+    "access key; its secret is only read from the environment",
+  ),
+];
+
+export const BACKUP_VERB: Verb = {
+  synopsis: "backup",
+  description: "make a backup now and keep it; or list, verify or delete earlier ones",
+  options: [
+    new Argument("[action]", "what to do instead of making a backup").choices(BACKUP_ACTIONS)
+      .argParser(parseBackupAction),
+    new Argument(
+      "[place]",
+      "a directory or bucket with backups, or an id to verify (default: those of the cluster)",
+    ),
+    flag("--to <folder>", "download the new backup to a directory, with all data of the cluster"),
+    flag("--keep <n>", "with prune: keep this many of the newest backups").argParser(parseCount),
+    flag("--cold-s3-bucket <name>", "with ls and verify: read this bucket, without a cluster"),
+    ...BUCKET_FLAGS,
+    DRY_RUN,
+  ],
+  run: backup,
+};
+
 /** Creates a backup, or lists, verifies or prunes existing ones. */
-export async function backup(
+async function backup(
   context: Context,
   action: typeof BACKUP_ACTIONS[number] | undefined,
   place: string | undefined,
@@ -66,7 +99,7 @@ export async function backup(
     case "ls":
       return await list(context, place, options);
     case "verify":
-      return await long(verify, () => "nothing was changed")(context, place, options);
+      return await long(verify, UNCHANGED)(context, place, options);
     case "prune":
       return await prune(context, place, options.keep ?? 0, options.dryRun);
   }

@@ -2,14 +2,25 @@ import { describeRefusals, formatSize, mergeBusy } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { numberList, table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
+import { flag, type Verb } from "../verb.ts";
 
 const HEAD = ["STREAM", "APPENDS/S", "LIVE READERS", "BYTES/S"];
 const CALLERS_HEAD = ["CALLER", "CONNECTIONS", "REQUESTS/S", "BYTES/S", "REJECTED"];
 /** The interval between the two samples of bucket sizes that give the growth rate. */
 const GROWTH_MS = 2_000;
 
+export const BUSY_VERB: Verb = {
+  synopsis: "busy",
+  description: "show the busiest streams or callers",
+  options: [
+    flag("--senders", "show callers (users, tokens and addresses) and their rejected requests"),
+    flag("--buckets", "show the largest buckets, and how fast they grow"),
+  ],
+  run: busy,
+};
+
 /** Shows the busiest streams or callers, or the largest buckets. */
-export async function busy(
+async function busy(
   context: Context,
   options: { readonly senders?: boolean; readonly buckets?: boolean },
 ): Promise<void> {

@@ -4,9 +4,11 @@ import { CliError } from "../errors.ts";
 import { failureOf } from "../fetch_errors.ts";
 import { PROXY_NEEDS_LOGIN, refusal as errorFor, request } from "../http.ts";
 import { LongCommand } from "../long_command.ts";
+import { parseDuration } from "../options.ts";
 import { duration, plural } from "../output.ts";
 import { isFromProxy, type ProxyProblem, remedyFor } from "../proxies.ts";
 import { pause } from "../time.ts";
+import { flag, type Verb } from "../verb.ts";
 import { addressProblem } from "../visitor_address.ts";
 
 /** Timeout for a request that isn't a live read. */
@@ -51,13 +53,23 @@ export interface CheckOptions {
   readonly open: number;
 }
 
+export const CHECK_URL_VERB: Verb = {
+  synopsis: "check-url <url>",
+  description: "check that the proxies in front of a URL support all client features",
+  options: [
+    flag("--open <s>", "how long responses have to stay open").argParser(parseDuration)
+      .default(35_000, "35s"),
+  ],
+  run: checkUrl,
+};
+
 /**
  * Writes and reads a stream as programs do, and says which settings of the proxies in between have to
  * change.
  *
  * @param address the public URL of the server; with a path, streams are created below it
  */
-export async function checkUrl(
+async function checkUrl(
   context: Context,
   address: string,
   { open }: CheckOptions,

@@ -1,10 +1,13 @@
+import { Argument } from "commander";
 import { type ColdFlushed, formatSize } from "../../protocol/mod.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { UsageError } from "../errors.ts";
+import { long, UNFINISHED } from "../long_command.ts";
 import { plural } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
 import { parseStreamName } from "../streams.ts";
+import { DRY_RUN, flag, type Verb } from "../verb.ts";
 
 /** Options of {@linkcode flushCold}. */
 export interface FlushColdOptions {
@@ -12,8 +15,15 @@ export interface FlushColdOptions {
   readonly dryRun?: boolean;
 }
 
+export const FLUSH_COLD_VERB: Verb = {
+  synopsis: "flush-cold [streams...]",
+  description: "move stream data from memory to cold storage now",
+  options: [flag("--all", "all streams in all buckets"), DRY_RUN],
+  run: long(flushCold, UNFINISHED),
+};
+
 /** Moves stream data from memory to cold storage. */
-export async function flushCold(
+async function flushCold(
   context: Context,
   names: readonly string[],
   { all, dryRun }: FlushColdOptions,
@@ -60,11 +70,22 @@ function flushOne(cluster: Cluster, bucket: string, stream: string): Promise<Col
   );
 }
 
+export const STORE_VERB: Verb = {
+  synopsis: "store",
+  description: "forget a clone of the cluster that uses the same cold storage",
+  options: [
+    new Argument("<action>", "forget: stop keeping objects for the clone"),
+    new Argument("<life>", "the clone's id, from the warning in ursulactl status"),
+    DRY_RUN,
+  ],
+  run: store,
+};
+
 /**
  * Runs `store forget LIFE`, which forgets a clone of the cluster. Objects that only the clone
  * needed can then be deleted.
  */
-export async function store(
+async function store(
   context: Context,
   action: string,
   life: string,

@@ -1,3 +1,4 @@
+import { Argument, type Option } from "commander";
 import { decodeText } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { repeatAdvice } from "../copy/advice.ts";
@@ -20,6 +21,7 @@ import { Target } from "../copy/target/target.ts";
 import { transfersIn } from "../copy/transfers.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
+import { DRY_RUN, flag, progressTimeout, type Verb } from "../verb.ts";
 
 /** How often the progress is updated. `--json` prints the lag every `TICKS_PER_LAG` updates. */
 const TICK_MS = 250;
@@ -46,8 +48,43 @@ export interface CopyOptions extends CopyingOptions {
   readonly dryRun?: boolean;
 }
 
+/** The flags of {@linkcode CopyingOptions}. */
+export const COPY_FLAGS: readonly Option[] = [
+  flag(
+    "--overwrite",
+    "replace conflicting streams in the target, unless they are being written to",
+  ),
+  flag("--wake-workers", "let subscriptions process the messages as new ones"),
+  flag(
+    "--accept-missing-jobs",
+    "succeed even if a token can't access open jobs, or the inputs of an output",
+  ),
+  progressTimeout(60),
+];
+
+export const COPY_VERB: Verb = {
+  synopsis: "copy",
+  description: "copy streams from another Ursula, or from any Durable Streams server",
+  options: [
+    new Argument(
+      "<from>",
+      "URL of a server, a bucket, a prefix or a stream; or a path in this cluster",
+    ),
+    new Argument(
+      "<to>",
+      "the target, in the same form; without a path, or with /, streams keep their names",
+    ),
+    flag("--names <file>", "the streams below <from>, one on each line; - reads standard input"),
+    flag("--from-token <token>", "bearer token for the source (env: URSULA_FROM_TOKEN)"),
+    flag("-f, --follow", "replicate asynchronously to a standby until you press Ctrl-C"),
+    ...COPY_FLAGS,
+    DRY_RUN,
+  ],
+  run: copy,
+};
+
 /** Copies streams from any Durable Streams server into a cluster. */
-export async function copy(
+async function copy(
   context: Context,
   from: string,
   to: string,

@@ -2,14 +2,22 @@ import { type FoldStatus, formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
+import type { Verb } from "../verb.ts";
 
 const HEAD = ["STREAMS", "FOLD", "STATE", " LAG", "FAILED AT", "REASON"];
 
 /** How many digits of a module's digest are shown. These are enough to tell modules apart. */
 const DIGITS = 12;
 
+export const FOLDS_VERB: Verb = {
+  synopsis: "folds",
+  description: "show which streams are folded, and which folds failed",
+  options: [],
+  run: folds,
+};
+
 /** Lists folds of buckets and streams. */
-export async function folds(context: Context): Promise<void> {
+async function folds(context: Context): Promise<void> {
   const { screen } = context;
   const { nodes } = await context.cluster();
   const list = await askInTurn(nodes, (node) => node.folds());

@@ -3,6 +3,7 @@ import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { plural } from "../output.ts";
 import { parseStreamName } from "../streams.ts";
+import { DRY_RUN, flag, type Verb } from "../verb.ts";
 
 /** Options of {@linkcode later}. */
 export interface LaterOptions {
@@ -15,8 +16,20 @@ export interface LaterOptions {
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
+export const LATER_VERB: Verb = {
+  synopsis: "later <place>",
+  description: "show the scheduled messages of a stream or bucket, or cancel one",
+  options: [
+    flag("--key <key>", "only the message with this key"),
+    flag("--id <id>", "only the message with this id"),
+    flag("--cancel", "cancel that message"),
+    DRY_RUN,
+  ],
+  run: later,
+};
+
 /** Shows or cancels a stream's scheduled messages, or lists a bucket's streams that have some. */
-export async function later(context: Context, place: string, options: LaterOptions): Promise<void> {
+async function later(context: Context, place: string, options: LaterOptions): Promise<void> {
   const { cancel = false, key, id } = options, { screen } = context;
   if (cancel && (key === undefined) === (id === undefined)) {
     throw new UsageError("--cancel needs either --key or --id");

@@ -1,8 +1,9 @@
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, CliError } from "../errors.ts";
-import { waitFor } from "../long_command.ts";
+import { long, UNFINISHED, waitFor } from "../long_command.ts";
 import { plural } from "../output.ts";
+import { DRY_RUN, GROUPS, NODE, type Verb } from "../verb.ts";
 import { type ClusterView, leaderOf, leaderships, nodeOf } from "../view.ts";
 import { assignRole, type RoleOptions } from "../groups.ts";
 
@@ -16,8 +17,19 @@ const ASK_EVERY_MS = 100;
 /** Time limit without progress. */
 const PROGRESS_MS_MAX = 15_000;
 
+export const DRAIN_VERB: Verb = {
+  synopsis: "drain",
+  description: "transfer a node's leaderships to other nodes until it is undrained",
+  options: [NODE, DRY_RUN],
+  run: long(
+    drain,
+    ({ nodeOptions }, { node }) =>
+      `node ${node} may be drained; to end that, run: ursulactl undrain --node ${node} ${nodeOptions}`,
+  ),
+};
+
 /** Hands a node's leaderships to others until the node is undrained or stops. */
-export async function drain(context: Context, { node, dryRun }: DrainOptions): Promise<void> {
+async function drain(context: Context, { node, dryRun }: DrainOptions): Promise<void> {
   const cluster = await context.cluster();
   if (dryRun === true) return await plan(context, cluster, node);
   const { screen } = context;
@@ -67,8 +79,15 @@ function movesOf(view: ClusterView, id: number): { group: number; to: number | n
   });
 }
 
+export const UNDRAIN_VERB: Verb = {
+  synopsis: "undrain",
+  description: "let a drained node lead groups again",
+  options: [NODE, DRY_RUN],
+  run: undrain,
+};
+
 /** Lets a node lead again. It gets its share of the groups back within half a minute. */
-export async function undrain(
+async function undrain(
   context: Context,
   { node, dryRun }: { readonly node: number; readonly dryRun?: boolean },
 ): Promise<void> {
@@ -79,8 +98,15 @@ export async function undrain(
   await context.screen.line(`node ${node} ${was}`);
 }
 
+export const TRANSFER_VERB: Verb = {
+  synopsis: "transfer",
+  description: "make a node the leader of groups",
+  options: [NODE, ...GROUPS, DRY_RUN],
+  run: long(transfer, UNFINISHED),
+};
+
 /** Makes a node the leader of groups. */
-export async function transfer(context: Context, options: RoleOptions): Promise<void> {
+async function transfer(context: Context, options: RoleOptions): Promise<void> {
   const { node } = options;
   await assignRole(context, options, "the leader", {
     has: (view, group) => leaderOf(view, group)?.node.id === node,

@@ -1,17 +1,27 @@
+import { Argument } from "commander";
 import type { PlacementReport } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
-import { waitFor } from "../long_command.ts";
+import { long, waitFor } from "../long_command.ts";
+import { parsePositive } from "../options.ts";
 import { duration, plural, table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
+import { DRY_RUN, flag, NODE, progressTimeout, type Verb } from "../verb.ts";
 import { progressOf } from "../view.ts";
 
 const HEAD = ["NODE", "ZONE", "ROLE", "STATE", " GROUPS", " PLANNED", " LEADS", "URL"];
 /** How often to poll a node that is being removed. */
 const POLL_MS = 1_000;
 
+export const NODES_VERB: Verb = {
+  synopsis: "nodes",
+  description: "show how many groups each node has",
+  options: [],
+  run: nodes,
+};
+
 /** Shows which groups the nodes have. */
-export async function nodes(context: Context): Promise<void> {
+async function nodes(context: Context): Promise<void> {
   const { screen } = context;
   const cluster = await context.clusterToInspect();
   const report = await askInTurn(cluster.nodes, (node) => node.placement());
@@ -61,6 +71,22 @@ export interface RemoveNodeOptions {
   readonly timeout: number;
   readonly dryRun?: boolean;
 }
+
+export const REMOVE_NODE_VERB: Verb = {
+  synopsis: "remove-node",
+  description: "move a node's groups to other nodes, so that it can be removed",
+  options: [
+    NODE,
+    flag("--undo", "cancel the removal and keep the node"),
+    progressTimeout(300),
+    DRY_RUN,
+  ],
+  run: long(
+    removeNode,
+    () =>
+      "the groups keep moving; run this again to wait for them, or with --undo to keep the node",
+  ),
+};
 
 /** Moves a node's groups to other nodes, and waits until the node can be shut down. */
 export async function removeNode(context: Context, options: RemoveNodeOptions): Promise<void> {
@@ -127,8 +153,20 @@ export async function removeNode(context: Context, options: RemoveNodeOptions): 
   );
 }
 
+export const REPLICAS_VERB: Verb = {
+  synopsis: "replicas",
+  description: "set the replication factor",
+  options: [
+    new Argument("<count>", "3 replicas survive the loss of one node, 5 of two").argParser(
+      parsePositive,
+    ),
+    DRY_RUN,
+  ],
+  run: replicas,
+};
+
 /** Sets how many nodes have each group. */
-export async function replicas(
+async function replicas(
   context: Context,
   count: number,
   { dryRun = false }: { readonly dryRun?: boolean },

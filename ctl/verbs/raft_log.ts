@@ -2,7 +2,10 @@ import type { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
 import { checkGroups, chosenGroups, type GroupOptions } from "../groups.ts";
+import { long, UNFINISHED } from "../long_command.ts";
+import { parseNodeId } from "../options.ts";
 import { plural, table } from "../output.ts";
+import { DRY_RUN, flag, GROUPS, type Verb } from "../verb.ts";
 import { nodeOf } from "../view.ts";
 
 /** Options of {@linkcode snapshot}. */
@@ -12,8 +15,19 @@ export interface ReplicaOptions extends GroupOptions {
   readonly dryRun?: boolean;
 }
 
+const ONE_NODE = flag("--node <n>", "only on this node (default: on every node)").argParser(
+  parseNodeId,
+);
+
+export const SNAPSHOT_VERB: Verb = {
+  synopsis: "snapshot",
+  description: "take Raft snapshots now",
+  options: [ONE_NODE, ...GROUPS, DRY_RUN],
+  run: long(snapshot, UNFINISHED),
+};
+
 /** Takes Raft snapshots. */
-export async function snapshot(context: Context, options: ReplicaOptions): Promise<void> {
+async function snapshot(context: Context, options: ReplicaOptions): Promise<void> {
   await onReplicas(context, options, "SNAPSHOT AT", "index", async (node, group) => {
     return (await node.snapshot(group)).index;
   });
@@ -54,8 +68,15 @@ async function onReplicas(
   for (const line of table([" GROUP", " NODE", ` ${title}`], rows)) await screen.line(line);
 }
 
+export const PURGE_VERB: Verb = {
+  synopsis: "purge",
+  description: "delete log entries that a Raft snapshot already covers",
+  options: [ONE_NODE, ...GROUPS, DRY_RUN],
+  run: long(purge, UNFINISHED),
+};
+
 /** Deletes log entries that the Raft snapshots of replicas cover. */
-export async function purge(context: Context, options: ReplicaOptions): Promise<void> {
+async function purge(context: Context, options: ReplicaOptions): Promise<void> {
   await onReplicas(context, options, "LOG BEGINS AT", "first_index", async (node, group) => {
     return (await node.purge(group)).first_index;
   });

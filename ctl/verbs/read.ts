@@ -1,3 +1,4 @@
+import type { Option } from "commander";
 import { isJson, toBytes } from "../../client/encoding/content.ts";
 import { STREAM_DELETED } from "../../client/errors.ts";
 import { hasCode, type ListedStream, type Stream, type Ursula } from "../../client/mod.ts";
@@ -5,7 +6,9 @@ import { parseOffset } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { BrokenPipe, CliError, UsageError } from "../errors.ts";
 import { AS_STORED, AsObjects } from "../messages.ts";
+import { checkSince, parsePositive } from "../options.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
+import { flag, type Verb } from "../verb.ts";
 
 /** Where to start reading: `--from`, or `--last` or `--since` in its place. */
 interface Start {
@@ -28,11 +31,32 @@ interface Printing {
 
 const LF = 0x0a;
 
+const LAST = flag("-n, --last <n>", "start at this many of the newest messages")
+  .argParser(parsePositive).conflicts("from");
+const SINCE = flag("--since <time>", "start at a time, such as 2030-01-31T14:05:00Z, or 10m ago")
+  .argParser(checkSince).conflicts(["from", "last"]);
+
+function fromFlag(place: string): Option {
+  return flag("--from <place>", "where to start: beginning, now, or an offset").default(place);
+}
+
+export const CAT_VERB: Verb = {
+  synopsis: "cat <stream>",
+  description: "print a stream up to its end, or all below a prefix such as /runs/17/",
+  options: [
+    fromFlag("beginning"),
+    LAST,
+    SINCE,
+    flag("-f, --follow", "then print new messages as they arrive"),
+  ],
+  run: cat,
+};
+
 /**
  * Prints a stream from an offset to its tail, or with `follow` until it ends. A name that ends in
  * `/` stands for all streams below it.
  */
-export async function cat(
+async function cat(
   context: Context,
   name: string,
   { follow, ...start }: Start & { readonly follow?: boolean },
@@ -45,8 +69,15 @@ export async function cat(
   await print(context, await streamNamed(context, name), start);
 }
 
+export const TAIL_VERB: Verb = {
+  synopsis: "tail <stream>",
+  description: "print new messages as they arrive",
+  options: [fromFlag("now"), LAST, SINCE],
+  run: tail,
+};
+
 /** Prints new messages of a stream until it is closed or the user presses Ctrl-C. */
-export async function tail(context: Context, name: string, start: Start): Promise<void> {
+async function tail(context: Context, name: string, start: Start): Promise<void> {
   if (name.endsWith("/")) {
     throw new UsageError(`only one stream can be followed, not all of ${name}`);
   }
@@ -204,8 +235,15 @@ async function startOfLast(
 /** Width of the column for sizes. */
 const SIZE_WIDTH = 13;
 
+export const LS_VERB: Verb = {
+  synopsis: "ls [place]",
+  description: "list buckets, or a bucket's streams (/demo, or a prefix such as /demo/se)",
+  options: [flag("-l, --long", "also show status, size, time of the last write, and content type")],
+  run: ls,
+};
+
 /** Lists the buckets, the streams in `/demo`, or those that start with `/demo/se`. */
-export async function ls(
+async function ls(
   context: Context,
   place: string | undefined,
   { long }: { readonly long?: boolean },

@@ -16,6 +16,7 @@ import { Secret } from "../redact/secret.ts";
 import { failUnchanged, swap } from "../redact/swap.ts";
 import { shellWord } from "../shell.ts";
 import { parseStreamName } from "../streams.ts";
+import { flag, type Verb } from "../verb.ts";
 import { aboutCopies } from "./rm.ts";
 
 const NOT_FOUND =
@@ -31,8 +32,21 @@ export interface RedactOptions {
   readonly binary?: boolean;
 }
 
+export const REDACT_VERB: Verb = {
+  synopsis: "redact <stream>",
+  description: "replace the secret on standard input with * in a stream",
+  options: [
+    flag(
+      "--yes",
+      "mask it, which makes running readers and writers fail; without this, only count",
+    ),
+    flag("--binary", "accept matches in binary data, which masking can make unreadable for good"),
+  ],
+  run: redact,
+};
+
 /** Masks the secret on standard input in a stream's messages, and in its snapshot or fold state. */
-export async function redact(
+async function redact(
   context: Context,
   name: string,
   { yes = false, binary = false }: RedactOptions,

@@ -4,10 +4,12 @@ import type { Context } from "../context.ts";
 import { Aborted, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import type { NodeAddress } from "../manifest.ts";
+import { parseNodeIds } from "../options.ts";
 import { duration, plural } from "../output.ts";
 import { RollingRestart } from "../rolling.ts";
 import { whyUnsafeToStop } from "../safety.ts";
 import { pause } from "../time.ts";
+import { DRY_RUN, flag, lagTolerance, progressTimeout, type Verb } from "../verb.ts";
 import { leaderships } from "../view.ts";
 
 /** Options of {@linkcode restart}. */
@@ -31,8 +33,28 @@ const UNQUOTABLE = /["%\r\n]|\\$/;
  */
 const PLACEHOLDER = /\{(?:node_id|host|http_url)\}|(?<!\$)\{(?:name|instance_id)\}/g;
 
+export const RESTART_VERB: Verb = {
+  synopsis: "restart",
+  description: "do a rolling restart: one node at a time, without downtime",
+  options: [
+    flag(
+      "--restart-cmd <cmd>",
+      "command that restarts a node; may contain {node_id}, {host}, {http_url}, {name} and " +
+        "{instance_id}",
+    )
+      .makeOptionMandatory(),
+    flag("--nodes <ids>", "restart only these nodes, in this order, such as 2,3").argParser(
+      parseNodeIds,
+    ),
+    lagTolerance(1_000),
+    progressTimeout(300),
+    DRY_RUN,
+  ],
+  run: restart,
+};
+
 /** Restarts the nodes one at a time, as {@linkcode RollingRestart} decides. */
-export async function restart(context: Context, options: RestartOptions): Promise<void> {
+async function restart(context: Context, options: RestartOptions): Promise<void> {
   const cluster = await context.cluster();
   const order = options.nodes ?? cluster.nodes.map(({ id }) => id);
   // Build every node's command now, so that an unknown node or a missing value fails before the

@@ -9,13 +9,16 @@ import { Report } from "../copy/report.ts";
 import { checkRestore } from "../copy/restore_check.ts";
 import { choiceAfter } from "../copy/restore_record.ts";
 import type { Limits } from "../copy/target/retention.ts";
+import { checkSince } from "../options.ts";
 import { limitsText } from "../retention_policy.ts";
 import { Target } from "../copy/target/target.ts";
 import { forgetRestore, storeTransfer, transfersIn } from "../copy/transfers.ts";
 import { UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
+import { flag, type Verb } from "../verb.ts";
+import { BUCKET_FLAGS } from "./backup.ts";
 import { timeText } from "./backups.ts";
-import { type CopyingOptions, newRun, runJob, timesOf } from "./copy.ts";
+import { COPY_FLAGS, type CopyingOptions, newRun, runJob, timesOf } from "./copy.ts";
 
 /**
  * How often a restore renews its record in the cluster, and the hold that keeps its backup from
@@ -33,8 +36,36 @@ export interface RestoreOptions extends BackupChoice, CopyingOptions {
   readonly yes?: boolean;
 }
 
+export const RESTORE_VERB: Verb = {
+  synopsis: "restore <place>",
+  description: "restore a stream, a prefix such as /users/kim/, or a bucket from a backup",
+  options: [
+    flag("--backup <name>", "a name that backup ls shows (default: the newest backup)"),
+    flag(
+      "--before <time>",
+      "point-in-time restore: use the last backup before a time, such as 2030-01-31T14:05:00Z, " +
+        "or 1d ago",
+    )
+      .argParser(checkSince),
+    flag(
+      "--from <place>",
+      "a directory or s3://BUCKET/ROOT with backups (default: those of the cluster)",
+    ),
+    flag("--as <place>", "restore under another name, such as /users/kim-restored/"),
+    flag("--yes", "perform the restore; without this, only show what would be restored"),
+    flag(
+      "--retention <choice>",
+      "if retention would delete restored messages: keep or drop the backup's retention policy",
+    ).choices(["keep", "drop"]),
+    ...COPY_FLAGS,
+    flag("--cold-s3-bucket <name>", "read the backups in this bucket"),
+    ...BUCKET_FLAGS,
+  ],
+  run: restore,
+};
+
 /** Copies a stream, a prefix or a bucket from a backup into the running cluster. */
-export async function restore(
+async function restore(
   context: Context,
   text: string,
   options: RestoreOptions,

@@ -13,7 +13,14 @@ import { Remote, unless } from "../copy/remote.ts";
 import type { SourceBucket } from "../copy/source/source.ts";
 import { capturePath } from "../copy/source/ursula_reader.ts";
 import { CliError, UsageError } from "../errors.ts";
-import { type Amount, BARE_AGE_MS_MIN, type Limit } from "../options.ts";
+import {
+  type Amount,
+  BARE_AGE_MS_MIN,
+  type Limit,
+  orInherit,
+  parseAge,
+  parseBytes,
+} from "../options.ts";
 import { plural } from "../output.ts";
 import {
   bucketPolicy,
@@ -22,6 +29,7 @@ import {
   policyText,
   streamPolicy,
 } from "../retention_policy.ts";
+import { DRY_RUN, flag, type Verb } from "../verb.ts";
 
 /**
  * Messages that would expire within this time count as deleted. This catches a typical number of
@@ -68,8 +76,43 @@ interface Outcome {
 
 type BucketSettings = Pick<SourceBucket, "max_age" | "max_bytes" | "folder_quota">;
 
+export const RETAIN_VERB: Verb = {
+  synopsis: "retain <place>",
+  description: "set the retention policy of a stream or a bucket, a default TTL, or quotas",
+  options: [
+    flag(
+      "--max-age <s>",
+      "retention by age: delete messages after this time, such as 7d; 0 keeps them at any age, " +
+        "and inherit makes a stream follow its bucket. A stream, a snapshot at its end and its " +
+        "fold's state stay after all messages have aged out. A TTL deletes them, but reads " +
+        "restart it",
+    )
+      .argParser(orInherit(parseAge)),
+    flag(
+      "--max-bytes <n>",
+      "retention by size: keep this much of each stream, such as 10MB; 0 keeps any size, " +
+        "and inherit makes a stream follow its bucket",
+    )
+      .argParser(orInherit(parseBytes)),
+    flag(
+      "--default-ttl <s>",
+      "for a bucket: delete new streams after this idle time; 0 removes it",
+    )
+      .argParser(parseAge),
+    flag(
+      "--folder-quota <n>",
+      "for a bucket, or a folder such as /users/kim/: the storage quota per folder; " +
+        "0 removes it, so that a folder has its bucket's",
+    )
+      .argParser(parseBytes),
+    flag("--yes", "accept a number without a unit, even if it deletes messages"),
+    DRY_RUN,
+  ],
+  run: retain,
+};
+
 /** Changes how much is kept of a stream, or of all streams in a bucket, and shows the result. */
-export async function retain(
+async function retain(
   context: Context,
   place: string,
   options: RetainOptions,

@@ -4,9 +4,11 @@ import { partialDeletionOf } from "../../client/resources/listing.ts";
 import { formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
+import { long, UNFINISHED } from "../long_command.ts";
 import { plural, type Screen } from "../output.ts";
 import { shellWord } from "../shell.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
+import { flag, type Verb } from "../verb.ts";
 
 /** How many names to show before anything is deleted. */
 const NAMES_SHOWN = 5;
@@ -18,8 +20,15 @@ const MINUTE_MS = 60_000;
  */
 const BUCKET = /^\/?([^/]+)$/;
 
+export const RM_VERB: Verb = {
+  synopsis: "rm <place>",
+  description: "delete a stream, all streams below a prefix such as /users/kim/, or a bucket",
+  options: [flag("--yes", "perform the deletion; without this, only show what would be deleted")],
+  run: long(rm, UNFINISHED),
+};
+
 /** Deletes a stream, all streams below a prefix that ends with `/`, or a bucket with its streams. */
-export async function rm(
+async function rm(
   context: Context,
   place: string,
   { yes = false }: { readonly yes?: boolean },

@@ -14,6 +14,7 @@ import {
 import type { Context } from "../context.ts";
 import { transferText, withTransfers } from "../copy/status.ts";
 import { type Colour, duration, numberList, plural, type Screen, table } from "../output.ts";
+import type { Verb } from "../verb.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
 import {
   type ClusterView,
@@ -26,8 +27,15 @@ import {
 
 const HEAD = ["NODE", "STATE", " GROUPS", " LEADS", " LAG", "UPTIME"];
 
+export const STATUS_VERB: Verb = {
+  synopsis: "status",
+  description: "show the state of every node",
+  options: [],
+  run: status,
+};
+
 /** Prints a line for each node, even if it does not respond. */
-export async function status(context: Context): Promise<void> {
+async function status(context: Context): Promise<void> {
   const { screen } = context;
   const cluster = await context.clusterToInspect();
   screen.progress("asking the nodes");

@@ -1,3 +1,4 @@
+import { Argument } from "commander";
 import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import { CallError, type NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
@@ -8,10 +9,11 @@ import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
+import { DRY_RUN, flag, type Verb } from "../verb.ts";
 import { discard, failed, type LetterOptions, retry, retryOne } from "./dead_letters.ts";
 
 /** What `subscriptions` can do besides listing. */
-export const SUBSCRIPTION_ACTIONS = ["resume", "failed", "retry", "discard"] as const;
+const SUBSCRIPTION_ACTIONS = ["resume", "failed", "retry", "discard"] as const;
 
 interface ChangeOptions {
   readonly dryRun?: boolean;
@@ -20,8 +22,35 @@ interface ChangeOptions {
 const HEAD = ["SUBSCRIPTION", "BUCKET", "TYPE", "STATE", " PENDING", " MESSAGES", "WAITING"];
 const LAST = ["HOLDER", "NEXT ATTEMPT", "LAST ERROR"];
 
+export const SUBSCRIPTIONS_VERB: Verb = {
+  synopsis: "subscriptions",
+  description: "show subscriptions with their backlog and workers, or manage dead letters",
+  options: [
+    new Argument(
+      "[action]",
+      "resume: release what a recovery, a restore or a copy holds; failed: list the dead-letter " +
+        "queue; retry: redeliver one or all open dead letters; discard: resolve a dead letter " +
+        "without processing it",
+    ).choices(SUBSCRIPTION_ACTIONS),
+    new Argument("[subscription]", "with failed, retry and discard: the subscription's name"),
+    new Argument("[event]", "with retry and discard: the id that failed shows"),
+    flag(
+      "--bucket <bucket>",
+      "with failed, retry and discard: the bucket of the subscription, if it has one; " +
+        "with resume: only release what is held in this bucket",
+    ),
+    flag(
+      "--from <offset>",
+      "with failed and retry: start at this offset of the dead-letter queue",
+    ),
+    flag("--replay", "with retry: also redeliver resolved dead letters"),
+    DRY_RUN,
+  ],
+  run: subscriptions,
+};
+
 /** Lists all subscriptions, manages dead letters, or resumes held work. */
-export async function subscriptions(
+async function subscriptions(
   context: Context,
   action: typeof SUBSCRIPTION_ACTIONS[number] | undefined,
   id: string | undefined,
@@ -164,8 +193,15 @@ function releasedText(count: number): string {
   return `${plural(count, "scheduled message")} can be delivered now, or when due`;
 }
 
+export const ROTATE_WEBHOOK_KEY_VERB: Verb = {
+  synopsis: "rotate-webhook-key",
+  description: "rotate the key that signs webhooks",
+  options: [DRY_RUN],
+  run: rotateWebhookKey,
+};
+
 /** Signs webhooks with a new key. */
-export async function rotateWebhookKey(context: Context, { dryRun }: ChangeOptions): Promise<void> {
+async function rotateWebhookKey(context: Context, { dryRun }: ChangeOptions): Promise<void> {
   const { screen } = context;
   const { nodes } = await context.cluster();
   if (dryRun === true) {

@@ -1,3 +1,4 @@
+import { Argument } from "commander";
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { TokenStatus } from "../../protocol/mod.ts";
@@ -5,9 +6,10 @@ import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { numberList, type Screen, table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
+import { flag, type Verb } from "../verb.ts";
 
 /** What `tokens` can do besides listing. */
-export const TOKEN_ACTIONS = ["new", "check"] as const;
+const TOKEN_ACTIONS = ["new", "check"] as const;
 
 interface TokenOptions {
   readonly unused?: boolean;
@@ -18,12 +20,29 @@ const HEAD = ["NAME", "HASH", "SINCE", "LAST USED"];
 const TOKEN_BYTES = 32;
 const UNUSED_MS = 30 * 86_400_000;
 
+export const TOKENS_VERB: Verb = {
+  synopsis: "tokens",
+  description: "show which tokens are in use, create one, or check one",
+  options: [
+    new Argument(
+      "[action]",
+      "new NAME: create a token and its entry for the auth file; " +
+        "check FILE TOKEN: show why an auth file accepts or rejects a token, and what it allows",
+    ).choices(TOKEN_ACTIONS),
+    new Argument("[name]", "name of the new token, or path of the auth file"),
+    new Argument("[token]", "the token to check; by default, that of --token or URSULA_TOKEN"),
+    flag("--unused", "show only tokens that nobody has used for 30 days"),
+    flag("--shell", "with new: print the variables TOKEN and HASH, for eval in a script"),
+  ],
+  run: tokens,
+};
+
 /**
  * Lists the tokens of the auth file, with their last use on any node; or makes or checks one.
  *
  * @param name the name of a new token, or the path of the auth file for a check
  */
-export async function tokens(
+async function tokens(
   context: Context,
   action: typeof TOKEN_ACTIONS[number] | undefined,
   name: string | undefined,

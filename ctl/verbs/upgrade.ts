@@ -2,9 +2,11 @@ import manifest from "../../deno.json" with { type: "json" };
 import type { UpgradeFinished } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { Aborted } from "../errors.ts";
+import { long } from "../long_command.ts";
 import { plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
 import { nodeProblem } from "../safety.ts";
+import { DRY_RUN, flag, type Verb } from "../verb.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
 import type { ClusterView } from "../view.ts";
 
@@ -14,8 +16,22 @@ const ALREADY = "the upgrade was finished already";
 /** The first release that can read each command version. */
 const FIRST_RELEASE_WITH: Readonly<Record<number, string>> = { 23: "0.12.0", 24: "0.13.0" };
 
+export const UPGRADE_VERB: Verb = {
+  synopsis: "upgrade",
+  description: "show which version each node runs, and whether the upgrade is finished",
+  options: [
+    flag("--finish", "switch to the new data formats; after this, you can't roll back"),
+    DRY_RUN,
+  ],
+  run: long(
+    upgrade,
+    ({ nodeOptions }) =>
+      `to see whether the upgrade is finished, run: ursulactl upgrade ${nodeOptions}`,
+  ),
+};
+
 /** Shows the version of each node, or has the cluster use the formats of the newest one. */
-export async function upgrade(
+async function upgrade(
   context: Context,
   { finish, dryRun }: { readonly finish?: boolean; readonly dryRun?: boolean },
 ): Promise<void> {

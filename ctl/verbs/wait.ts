@@ -1,7 +1,9 @@
 import type { Context } from "../context.ts";
-import { waitFor } from "../long_command.ts";
+import { long, UNCHANGED, waitFor } from "../long_command.ts";
+import { parseCount } from "../options.ts";
 import { duration, plural } from "../output.ts";
 import { whyUnhealthy } from "../safety.ts";
+import { flag, lagTolerance, NODE, progressTimeout, type Verb } from "../verb.ts";
 import {
   type ClusterView,
   groupIds,
@@ -21,6 +23,20 @@ export interface WaitReadyOptions {
   /** Time limit without progress, in ms. */
   readonly timeout: number;
 }
+
+export const WAIT_READY_VERB: Verb = {
+  synopsis: "wait-ready",
+  description: "wait until every node is ready and every group has a leader",
+  options: [
+    flag(
+      "--expected-groups <n>",
+      "groups that each node must have (default: the highest number on any node)",
+    )
+      .argParser(parseCount),
+    progressTimeout(60),
+  ],
+  run: long(waitReady, UNCHANGED),
+};
 
 /** Waits until every node is ready and every group has a leader. */
 export async function waitReady(context: Context, options: WaitReadyOptions): Promise<void> {
@@ -63,6 +79,13 @@ export interface WaitOptions {
   /** Time limit without progress, in ms. */
   readonly timeout: number;
 }
+
+export const WAIT_VERB: Verb = {
+  synopsis: "wait",
+  description: "wait until a node votes in every group and has caught up",
+  options: [NODE, lagTolerance(100), progressTimeout(60)],
+  run: long(wait, UNCHANGED),
+};
 
 /** Waits until a node votes in every group and has caught up, as long as it makes progress. */
 export async function wait(context: Context, options: WaitOptions): Promise<void> {
