@@ -12,6 +12,7 @@ from ._content import from_bytes, is_json
 from ._download import Download
 from ._errors import UrsulaError, altered, ignoring, malformed, replaced, truncated
 from ._http import Response
+from ._multipart import parts_of
 from ._paths import Paths
 from ._responses import offset_of
 from ._tasks import notify
@@ -153,14 +154,11 @@ class Reader[T]:
             raise altered("Stream-First-Offset")
         if before and int(offset) > int(before):
             raise altered()
-        parts = _parts_of(response)
-        if any({"content-type", "stream-first-offset"} - headers.keys() for headers, _ in parts):
-            raise malformed()
-        times = [headers.get("stream-appended-at") for headers, _ in parts]
+        parts = parts_of(response)
         return Page(
-            messages=[from_bytes(headers["content-type"], body) for headers, body in parts],
-            offsets=[headers["stream-first-offset"] for headers, _ in parts],
-            times=[datetime.fromisoformat(text) if text else None for text in times],
+            messages=parts.messages,
+            offsets=parts.offsets,
+            times=parts.times,
             start=start,
             offset=offset,
             has_earlier='rel="prev"' in response.headers.get("link", ""),
@@ -362,17 +360,3 @@ def _check_size(response: Response, start: str, size: int, *, is_exact: bool = T
         raise altered()
     if is_exact and (distance - size) % RECOVERY_STEP:
         raise malformed()
-
-
-def _parts_of(response: Response) -> list[tuple[dict[str, str], bytes]]:
-    """Splits `multipart/mixed`. The parser of `email` would change line breaks in the data."""
-    boundary = response.headers.get("content-type", "").partition("boundary=")[2].strip('"')
-    _, *parts = (b"\r\n" + response.content).split(f"\r\n--{boundary}".encode())
-    if not boundary or not parts or not parts.pop().startswith(b"--"):
-        raise malformed()
-    found = []
-    for part in parts:
-        head, _, body = part.partition(b"\r\n\r\n")
-        lines = (line.partition(":") for line in head.decode("latin-1").split("\r\n"))
-        found.append(({name.lower(): value.strip() for name, _, value in lines}, body))
-    return found
