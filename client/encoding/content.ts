@@ -175,7 +175,8 @@ export function toText(bytes: Uint8Array): string {
 
 /** Decodes Base64. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
-  // Expo and older browsers lack `Uint8Array.fromBase64()`, and `from()` calls back for each byte.
+  if (typeof Uint8Array.fromBase64 === "function") return Uint8Array.fromBase64(text);
+  // Expo and older browsers lack that, and `Uint8Array.from()` would call back for each byte.
   const binary = atob(text), bytes = new Uint8Array(binary.length);
   for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
   return bytes;

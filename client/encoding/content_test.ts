@@ -105,3 +105,23 @@ Deno.test("fromBase64() returns any bytes", async () => {
     assert.deepEqual(fromBase64(bytes.toBase64()), bytes);
   }));
 });
+
+Deno.test("fromBase64() returns and refuses the same where Uint8Array.fromBase64() is missing", () => {
+  const native = Uint8Array.fromBase64;
+  const texts = ["", "AP8", "AP8=", "AP9=", " A\nP8=", "A", "AP8==", "A=P8", "-_", "éé", "+/+/"];
+  const outcomes = (): unknown[] =>
+    texts.map((text) => {
+      try {
+        return fromBase64(text);
+      } catch {
+        return "refused";
+      }
+    });
+  const expected = outcomes();
+  Reflect.set(Uint8Array, "fromBase64", undefined);
+  try {
+    assert.deepEqual(outcomes(), expected);
+  } finally {
+    Uint8Array.fromBase64 = native;
+  }
+});

@@ -55,7 +55,7 @@ export async function* eventsOf(chunks: Chunks): AsyncGenerator<LiveEvent[], voi
       // A proxy may end lines with CRLF. Within JSON, a CR is escaped.
       const text = decoder.decode(chunk, { stream: true }).replaceAll("\r", "");
       if (!text) continue;
-      const endsEvent = `${pieces.at(-1)?.slice(-1)}${text}`.includes("\n\n");
+      const endsEvent = text.includes("\n\n") || text[0] === "\n" && pieces.at(-1)?.endsWith("\n");
       pieces.push(text);
       if (!endsEvent) continue;
       const blocks = pieces.join("").split("\n\n");
