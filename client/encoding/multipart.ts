@@ -6,7 +6,7 @@
  */
 
 import { chunksOf } from "../transport/body.ts";
-import { type Chunks, contentTypeOf, type Reply } from "../transport/reply.ts";
+import { type Chunks, contentTypeOf, NO_BYTES, type Reply } from "../transport/reply.ts";
 import { toBytes, toText } from "./content.ts";
 
 /** A part of a multipart response. */
@@ -21,9 +21,17 @@ export interface Part {
   readonly body: Uint8Array<ArrayBuffer>;
 }
 
-const CR = 13;
-const LINE_END = toBytes("\r\n");
-const BLANK_LINE = toBytes("\r\n\r\n");
+/** Converts a part. The arguments are views of a larger buffer. Each header follows a line break. */
+type PartBuilder<T> = (headers: Uint8Array, body: Uint8Array) => T;
+
+/** Bytes to search for with Horspool's algorithm, which looks at only a few bytes of a part. */
+interface Pattern {
+  readonly bytes: Uint8Array;
+  /** How far the pattern can be moved, by the byte that its end has met. */
+  readonly shifts: Uint32Array;
+}
+
+const LINE_END = "\r\n";
 /** Follows the last boundary. */
 const DASHES = toBytes("--");
 const TYPE_HEADER = /\ncontent-type:[ \t]*(.*)/i;
@@ -46,7 +54,7 @@ const TIME_HEADER = /\nstream-appended-at:[ \t]*(.*)/i;
  */
 export async function* readMultipart(response: Response): AsyncGenerator<Part, void, void> {
   const boundary = boundaryOf(contentTypeOf(response));
-  for await (const parts of parseParts(boundary, chunksOf(response))) {
+  for await (const parts of parseParts(boundary, chunksOf(response), partBuilder())) {
     for (const part of parts) yield part;
   }
 }
@@ -58,7 +66,26 @@ export async function* readMultipart(response: Response): AsyncGenerator<Part, v
 export function partsOf(
   { contentType, chunks }: Pick<Reply, "contentType" | "chunks">,
 ): AsyncIterable<Iterable<Part>> {
-  return parseParts(boundaryOf(contentType), chunks);
+  return parseParts(boundaryOf(contentType), chunks, partBuilder());
+}
+
+/**
+ * Like {@linkcode partsOf}, but several times as fast, for a caller that copies the data itself.
+ * `timeMs` is 0 for a part without a time.
+ */
+export function timedBodiesOf(
+  { contentType, chunks }: Pick<Reply, "contentType" | "chunks">,
+): AsyncIterable<Iterable<{ readonly body: Uint8Array; readonly timeMs: number }>> {
+  // All messages of an append have the same time, which is their last header.
+  let line: Uint8Array | undefined, timeMs = 0;
+  return parseParts(boundaryOf(contentType), chunks, (headers, body) => {
+    if (!line || !isAt(headers, headers.length - line.length, line)) {
+      const found = TIME_HEADER.exec(toText(headers));
+      line = found ? toBytes(found[0]) : undefined;
+      timeMs = found ? Date.parse(found[1] ?? "") : 0;
+    }
+    return { body, timeMs };
+  });
 }
 
 /** Returns all parts of a response. */
@@ -74,8 +101,31 @@ function boundaryOf(contentType: string): string {
   return boundary;
 }
 
-async function* parseParts(boundary: string, chunks: Chunks): AsyncIterable<Iterable<Part>> {
-  const parser = new PartParser(boundary);
+function partBuilder(): PartBuilder<Part> {
+  // The last time that was parsed. All messages of an append have the same.
+  let timeText = "", timeMs = NaN;
+  return (headerBytes, body) => {
+    const headers = toText(headerBytes), time = TIME_HEADER.exec(headers)?.[1];
+    if (time !== undefined && time !== timeText) {
+      timeText = time;
+      timeMs = Date.parse(time);
+    }
+    return {
+      contentType: TYPE_HEADER.exec(headers)?.[1] ?? "",
+      offset: OFFSET_HEADER.exec(headers)?.[1],
+      time: time === undefined ? undefined : new Date(timeMs),
+      // A copy, so that a message that is kept doesn't keep its neighbors in memory.
+      body: body.slice(),
+    };
+  };
+}
+
+async function* parseParts<T>(
+  boundary: string,
+  chunks: Chunks,
+  build: PartBuilder<T>,
+): AsyncIterable<Iterable<T>> {
+  const parser = new PartParser(boundary, build);
   try {
     while (!parser.isDone) {
       const chunk = await chunks.read();
@@ -88,20 +138,21 @@ async function* parseParts(boundary: string, chunks: Chunks): AsyncIterable<Iter
 }
 
 /** Turns the chunks of a body into parts. */
-class PartParser {
+class PartParser<T> {
   readonly #scanner = new Scanner();
-  readonly #delimiter: Uint8Array;
+  readonly #lineEnd = patternOf(LINE_END);
+  readonly #blankLine = patternOf(LINE_END + LINE_END);
+  readonly #delimiter: Pattern;
+  readonly #build: PartBuilder<T>;
   #next: "preamble" | "headers" | "body" | "nothing" = "preamble";
-  /** The headers of the current part, each after a line break. */
-  #headers = "";
-  /** The last time that was parsed. All messages of an append have the same. */
-  #timeText = "";
-  #timeMs = NaN;
+  /** The headers of the current part. */
+  #headers: Uint8Array = NO_BYTES;
 
-  constructor(boundary: string) {
-    this.#delimiter = toBytes(`\r\n--${boundary}`);
+  constructor(boundary: string, build: PartBuilder<T>) {
+    this.#delimiter = patternOf(`${LINE_END}--${boundary}`);
+    this.#build = build;
     // The first delimiter may have no line break before it.
-    this.#scanner.add(LINE_END);
+    this.#scanner.add(this.#lineEnd.bytes);
   }
 
   get isDone(): boolean {
@@ -109,40 +160,25 @@ class PartParser {
   }
 
   /** Adds a chunk, and yields the parts that are complete. */
-  *partsWith(chunk: Uint8Array): Generator<Part, void, void> {
+  *partsWith(chunk: Uint8Array): Generator<T, void, void> {
     const scanner = this.#scanner;
     scanner.add(chunk);
     for (;;) {
       if (this.#next !== "headers") {
         const body = scanner.takeUntil(this.#delimiter);
         if (!body) return;
-        if (this.#next === "body") yield this.#partWith(body);
+        if (this.#next === "body") yield this.#build(this.#headers, body);
         this.#next = "headers";
       }
       if (scanner.startsWith(DASHES)) {
-        if (scanner.takeUntil(LINE_END)) this.#next = "nothing";
+        if (scanner.takeUntil(this.#lineEnd)) this.#next = "nothing";
         return;
       }
-      const headers = scanner.takeUntil(BLANK_LINE);
+      const headers = scanner.takeUntil(this.#blankLine);
       if (!headers) return;
-      this.#headers = toText(headers);
+      this.#headers = headers;
       this.#next = "body";
     }
-  }
-
-  #partWith(body: Uint8Array): Part {
-    const headers = this.#headers, time = TIME_HEADER.exec(headers)?.[1];
-    if (time !== undefined && time !== this.#timeText) {
-      this.#timeText = time;
-      this.#timeMs = Date.parse(time);
-    }
-    return {
-      contentType: TYPE_HEADER.exec(headers)?.[1] ?? "",
-      offset: OFFSET_HEADER.exec(headers)?.[1],
-      time: time === undefined ? undefined : new Date(this.#timeMs),
-      // A copy, so that a message that is kept doesn't keep its neighbors in memory.
-      body: body.slice(),
-    };
   }
 }
 
@@ -174,16 +210,15 @@ class Scanner {
     return isAt(this.#bytes, this.#start, pattern);
   }
 
-  /**
-   * Returns everything before the next `pattern`, which must start with a CR, and skips that.
-   * Returns undefined if it hasn't arrived.
-   */
-  takeUntil(pattern: Uint8Array): Uint8Array | undefined {
-    const bytes = this.#bytes, start = this.#start;
-    let at = bytes.indexOf(CR, start + this.#searched);
-    while (at >= 0 && !isAt(bytes, at, pattern)) at = bytes.indexOf(CR, at + 1);
-    if (at < 0) {
-      this.#searched = Math.max(0, bytes.length - start - pattern.length);
+  /** Returns everything before the next `pattern`, and skips that; undefined if it hasn't arrived. */
+  takeUntil({ bytes: pattern, shifts }: Pattern): Uint8Array | undefined {
+    const bytes = this.#bytes, start = this.#start, last = pattern.length - 1;
+    let at = start + this.#searched;
+    while (at + last < bytes.length && !isAt(bytes, at, pattern)) {
+      at += shifts[bytes[at + last] as number] as number; // both in bounds
+    }
+    if (at + last >= bytes.length) {
+      this.#searched = at - start;
       return undefined;
     }
     this.#start = at + pattern.length;
@@ -192,8 +227,14 @@ class Scanner {
   }
 }
 
+function patternOf(text: string): Pattern {
+  const bytes = toBytes(text), shifts = new Uint32Array(256).fill(bytes.length);
+  bytes.subarray(0, -1).forEach((byte, at) => shifts[byte] = bytes.length - 1 - at);
+  return { bytes, shifts };
+}
+
 function isAt(bytes: Uint8Array, at: number, pattern: Uint8Array): boolean {
-  if (at + pattern.length > bytes.length) return false;
+  if (at < 0 || at + pattern.length > bytes.length) return false;
   let same = 0;
   while (same < pattern.length && bytes[at + same] === pattern[same]) same++;
   return same === pattern.length;

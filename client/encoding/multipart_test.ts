@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { chunksOf } from "../transport/body.ts";
-import { type Part, partsOf as partsByChunk, readMultipart } from "./multipart.ts";
+import { type Part, partsOf as partsByChunk, readMultipart, timedBodiesOf } from "./multipart.ts";
 
 const BOUNDARY = "4f1c";
 const encoder = new TextEncoder();
@@ -139,4 +139,24 @@ Deno.test("partsOf() yields the parts that a chunk completes together", async ()
     (parts) => [...parts].length,
   );
   assert.deepEqual(counts, [300, 700]);
+});
+
+Deno.test("timedBodiesOf() returns the time of each part, wherever its header is", async () => {
+  const part = fc.record({ timeMs: fc.nat(2), isLast: fc.boolean(), text: fc.string() });
+  const contentType = `multipart/mixed; boundary=${BOUNDARY}`;
+  await fc.assert(fc.property(fc.array(part), fc.array(fc.nat(90)), async (sent, sizes) => {
+    const texts = sent.map(({ timeMs, isLast, text }) => {
+      const time = timeMs === 0 ? "" : `\r\nStream-Appended-At: ${new Date(timeMs).toISOString()}`;
+      return `--4f1c${time}${isLast ? "" : "\r\nOther: 1"}\r\n\r\n.${text}\r\n`;
+    });
+    const chunks = chunksOf(respond(encoder.encode(`${texts.join("")}--4f1c--\r\n`), sizes));
+    const batches = await Array.fromAsync(
+      timedBodiesOf({ contentType, chunks }),
+      (one) => [...one],
+    );
+    assert.deepEqual(
+      batches.flat().map(({ timeMs, body }) => [timeMs, decoder.decode(body)]),
+      sent.map(({ timeMs, text }) => [timeMs, `.${text}`]),
+    );
+  }));
 });

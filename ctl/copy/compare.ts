@@ -98,9 +98,14 @@ async function digestOf(
     const { bytes, lengths } of skipping(stream.read(first_offset), from - first_position)
   ) {
     data.update(bytes.subarray(0, to - at));
-    let end = at;
-    const positions = Float64Array.from(withEnds ? lengths : [], (length) => end += length);
-    ends.update(new Uint8Array(positions.filter((position) => position <= to).buffer));
+    const positions = new Float64Array(withEnds ? lengths.length : 0);
+    let count = 0;
+    for (let end = at; count < positions.length; count++) {
+      end += lengths[count] as number; // in bounds
+      if (end > to) break;
+      positions[count] = end;
+    }
+    ends.update(positions.subarray(0, count));
     at += bytes.length;
     if (at >= to) break;
   }

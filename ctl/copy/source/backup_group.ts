@@ -130,16 +130,14 @@ export class BackupGroupReader {
         parts[at] = "cold" in piece ? await this.#fetch(piece) : piece;
       });
       for (const { slices, ends, times } of parts) {
-        const bytes = copySlices(slices);
-        let start = 0, run = 0;
+        const bytes = copySlices(slices), start = gatherer.size;
+        gatherer.add(bytes);
+        let run = 0;
         for (const end of ends) {
-          gatherer.add(bytes.subarray(start, end));
-          start = end;
           while ((times[run] ?? end) < end) run += 2;
-          gatherer.endMessageAt(times[run + 1] ?? 0);
+          gatherer.endMessageAt(times[run + 1] ?? 0, start + end);
           complete = from + end;
         }
-        gatherer.add(bytes.subarray(start));
         from += bytes.length;
       }
       yield gatherer.take(formatOffset(offsetAt(gaps, complete)));

@@ -58,6 +58,11 @@ export class Gatherer {
     return this.length > this.start;
   }
 
+  /** The index at which the next bytes will be. */
+  get size(): number {
+    return this.length;
+  }
+
   /** Adds the next bytes of a response. */
   add(chunk: Uint8Array): void {
     this.reserve(chunk.length);
@@ -75,9 +80,9 @@ export class Gatherer {
    * Ends a message and records when it was appended. A `timeMs` of 0 means that the message is
    * older than all times that the source has recorded.
    */
-  endMessageAt(timeMs: number): void {
-    if (this.isWithinMessage) (this.#times ??= []).push(timeMs);
-    this.endMessage();
+  endMessageAt(timeMs: number, end: number = this.length): void {
+    if (end > this.start) (this.#times ??= []).push(timeMs);
+    this.endMessage(end);
   }
 
   /** Called at the end of a response. Returns false if the response was truncated. */
@@ -245,11 +250,11 @@ export async function* upTo(
 export function timeRunsOf({ times = [] }: Piece): number[] {
   const runs: number[] = [];
   let start = 0;
-  for (const [at, timeMs] of times.entries()) {
-    if (timeMs === times[at + 1]) continue;
+  times.forEach((timeMs, at) => {
+    if (timeMs === times[at + 1]) return;
     runs.push(at + 1 - start, timeMs);
     start = at + 1;
-  }
+  });
   return runs;
 }
 

@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import type { WaitingPage } from "../../../client/writing/scheduled.ts";
-import { partsOf } from "../../../client/encoding/multipart.ts";
+import { timedBodiesOf } from "../../../client/encoding/multipart.ts";
 import { bucketPath, pathBelow, pathsOf, subscriptionPath } from "../../../client/encoding/path.ts";
 import { chunksOf } from "../../../client/transport/body.ts";
 import {
@@ -178,11 +178,11 @@ async function gatherParts(
   const contentType = headers.get("content-type") ?? "";
   const chunks = chunksOf(new Response(ReadableStream.from(body)));
   try {
-    for await (const parts of partsOf({ contentType, chunks })) {
+    for await (const parts of timedBodiesOf({ contentType, chunks })) {
       for (const part of parts) {
         into.add(part.body);
         if (isJson) into.add(COMMA);
-        into.endMessageAt(part.time?.getTime() ?? 0);
+        into.endMessageAt(part.timeMs);
       }
     }
   } catch (error) {
