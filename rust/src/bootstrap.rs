@@ -65,7 +65,7 @@ impl<F: Decode> DurableStream<F> {
                 _ => return Err(error),
             },
         };
-        let mut parts = response.parts().await?.into_iter();
+        let mut parts = response.parts()?.into_iter();
         let first = parts.next().ok_or_else(|| Error::unexpected("has no parts"))?;
         if response.snapshot_length().is_some_and(|length| length != first.body.len()) {
             return self.load_apart(call, response).await;
@@ -161,7 +161,7 @@ impl Pages<'_, '_> {
             if first.offset >= at.offset || page.end()?.offset != at.offset {
                 return Err(Error::new("offset_trimmed", "the first messages have been deleted"));
             }
-            for part in page.parts().await?.into_iter().rev() {
+            for part in page.parts()?.into_iter().rev() {
                 messages.push_front(decode::<F>(part)?);
             }
             at = first;

@@ -10,7 +10,8 @@ use serde::{
 use crate::{
     Decode, DurableStream, Error, Format, Position, Result,
     format::{BYTES_TYPE, JSON_TYPE, check_format, from_json, is_json, to_json},
-    transport::{Resource, Response},
+    read::Messages,
+    transport::{Part, Resource, Response},
 };
 
 /// The state that results from all messages before a position.
@@ -135,17 +136,25 @@ impl<F: Decode> DurableStream<F> {
     /// Returns the newest `count` messages, or fewer if they exceed 4 MiB.
     pub async fn last(&self, count: usize) -> Result<Page<F::Message>> {
         let request = self.remote.request(Method::GET).query("last", Some(count));
-        let response = self.remote.send(&request.header("accept", Some("multipart/mixed"))).await?;
-        let parts = response.parts().await?;
-        if parts.len() > count {
+        // Only parts keep messages of bytes apart. For JSON, they would only cost time.
+        let accept = (!F::IS_JSON).then_some("multipart/mixed");
+        let response = self.remote.send(&request.header("accept", accept)).await?;
+        let messages: Vec<_> = if F::IS_JSON {
+            let first = response.required("stream-first-offset")?;
+            let messages = Messages::parse(&response, Some(first), true)?;
+            messages.map(|(message, _)| F::decode(message)).collect::<Result<_>>()?
+        } else {
+            response.parts()?.into_iter().map(decode::<F>).collect::<Result<_>>()?
+        };
+        if messages.len() > count {
             return Err(Error::unexpected("has too many messages"));
         }
-        let messages = parts.into_iter().map(decode::<F>).collect::<Result<_>>()?;
         Ok(Page { messages, position: response.end()? })
     }
 }
 
-pub(crate) fn decode<F: Decode>(part: Response) -> Result<F::Message> {
-    check_format(&part.required::<String>("content-type")?, F::IS_JSON)?;
+pub(crate) fn decode<F: Decode>(part: Part) -> Result<F::Message> {
+    let content_type = part.content_type.ok_or_else(|| Error::unexpected("has no content-type"))?;
+    check_format(content_type, F::IS_JSON)?;
     F::decode(part.body)
 }

@@ -1,6 +1,6 @@
 //! Parses responses, without trusting them: a proxy can cut or replace any part.
 
-use std::{convert::Infallible, str::FromStr, time::Duration};
+use std::{str::FromStr, time::Duration};
 
 use bytes::Bytes;
 use reqwest::{Method, header::HeaderMap};
@@ -11,7 +11,7 @@ use crate::{Error, Position, Result, format::is_json};
 
 const RETRY_AFTER_SECONDS_MAX: u64 = 60;
 
-/// A complete response, or one part of a multipart response.
+/// A complete response.
 pub(crate) struct Response {
     pub status: u16,
     pub headers: HeaderMap,
@@ -71,21 +71,6 @@ impl Response {
 
     pub fn json<'a, T: Deserialize<'a>>(&'a self) -> Result<T> {
         serde_json::from_slice(&self.body).map_err(Error::malformed)
-    }
-
-    pub async fn parts(&self) -> Result<Vec<Response>> {
-        let content_type: mime::Mime = self.required("content-type")?;
-        let boundary = content_type.get_param(mime::BOUNDARY);
-        let boundary = boundary.ok_or_else(|| Error::unexpected("isn't multipart"))?;
-        let body = futures::stream::iter([Ok::<_, Infallible>(self.body.clone())]);
-        let mut multipart = multer::Multipart::new(body, boundary.as_str());
-        let mut parts = Vec::new();
-        while let Some(part) = multipart.next_field().await.map_err(Error::malformed)? {
-            let headers = part.headers().clone();
-            let body = part.bytes().await.map_err(Error::malformed)?;
-            parts.push(Response { status: self.status, headers, body });
-        }
-        Ok(parts)
     }
 
     /// Whether the status is 2xx, and this isn't the login page of a network.

@@ -2,6 +2,7 @@
 
 mod managing;
 mod mock;
+mod parts;
 mod reading;
 mod recoveries;
 mod responses;
