@@ -1,6 +1,6 @@
 /**
- * The parts of a request that handlers use. On Deno, it is the `Request` of the runtime. On Node,
- * creating one would take longer than an append.
+ * The parts of a request that handlers use. A `Request` has them, but on Node, creating one would
+ * take longer than an append.
  *
  * @module
  */

@@ -1,5 +1,6 @@
 import { setSocketOptions } from "../../io/connections.ts";
 import type { Handler } from "../handler.ts";
+import { DenoRequest } from "./deno_request.ts";
 import { responseOf } from "./response.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 import type { Arrival } from "./stalled_clients.ts";
@@ -24,11 +25,7 @@ export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer
       // the call below haven't inherited them from the listening socket.
       if (isFirstRequest) setSocketOptions(own);
       isFirstRequest = false;
-      // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
-      if (request.method !== "GET" && !request.headers.has("host")) {
-        Object.assign(request, { sharesWindow: true });
-      }
-      return handle(request, new DenoArrival(info)).then(responseOf);
+      return handle(new DenoRequest(request), new DenoArrival(info)).then(responseOf);
     });
   const first = listen(options.port), servers = [first];
   const { hostname: host, port: own } = first.addr;

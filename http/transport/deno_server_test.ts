@@ -88,3 +88,21 @@ Deno.test("a response without a body has its status and headers", async () => {
     await listener.stop();
   }
 });
+
+Deno.test("headers are found in lower case, with their repeats, whatever their names", async () => {
+  const names = ["x-twice", "constructor", "__proto__", "tostring"];
+  let found: unknown;
+  const listener = await listen(({ headers }) => {
+    found = names.map((name) => headers.get(name));
+    return Promise.resolve(respond(204, {}));
+  }, { hostname: "127.0.0.1", port: 0, shared: false, log: () => {} });
+  try {
+    using connection = await RawConnection.open({ hostname: "127.0.0.1", port: listener.port });
+    const lines = ["Host: a", "X-Twice: 1", "Constructor: c", "x-TWICE: 2", "__proto__: p"];
+    await connection.write(`GET / HTTP/1.1\r\n${lines.join("\r\n")}\r\n\r\n`);
+    await connection.head();
+  } finally {
+    await listener.stop();
+  }
+  assert.deepEqual(found, ["1, 2", "c", "p", null]);
+});

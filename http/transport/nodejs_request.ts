@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { HttpRequest } from "../request.ts";
-import { NodejsHeaders } from "./nodejs_headers.ts";
+import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { headersOnNode } from "./read_headers.ts";
 
 /**
  * A request that has arrived at a server of Node. Creating a `Request` would take longer than an
@@ -9,7 +9,7 @@ import { NodejsHeaders } from "./nodejs_headers.ts";
  */
 export class NodejsRequest implements HttpRequest {
   readonly method: string;
-  readonly headers: NodejsHeaders;
+  readonly headers: HttpHeaders;
   readonly #message: IncomingMessage;
   readonly #scheme: string;
   readonly #to: ServerResponse;
@@ -31,7 +31,7 @@ export class NodejsRequest implements HttpRequest {
     this.#to = to;
     this.#isAwaited = expectsContinue;
     this.method = message.method ?? "GET";
-    this.headers = new NodejsHeaders(message);
+    this.headers = headersOnNode(message);
   }
 
   /** Aborts when the client disconnects before it has the whole response. */

@@ -1,0 +1,35 @@
+import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { ReadHeaders } from "./read_headers.ts";
+
+/**
+ * A request on Deno, with its headers read once. Each `Headers.get()` would validate its name, and
+ * compare it with all others. Deno joins repeated headers, and leaves out an empty first value.
+ */
+export class DenoRequest implements HttpRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: HttpHeaders;
+  readonly sharesWindow: boolean;
+  readonly #request: Request;
+
+  constructor(request: Request) {
+    this.#request = request;
+    this.method = request.method;
+    this.url = request.url;
+    this.headers = new ReadHeaders(new Map(request.headers));
+    // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
+    this.sharesWindow = this.method !== "GET" && !this.headers.has("host");
+  }
+
+  get body(): Request["body"] {
+    return this.#request.body;
+  }
+
+  get signal(): AbortSignal {
+    return this.#request.signal;
+  }
+
+  bytes(): ReturnType<Request["bytes"]> {
+    return this.#request.bytes();
+  }
+}
