@@ -78,6 +78,11 @@ const snapshot: Fill = async (node) => {
   await node.prepare("PUT", `/orders/1/snapshot/${AT}`, BYTES, TEXT + TEXT);
 };
 
+const checkpoint: Fill = async (node) => {
+  await node.prepare("PUT", "/v1/stream/orders/1", BYTES, "ab");
+  await node.prepare("PUT", `/orders/1/checkpoint/${AT}`, BYTES, TEXT + TEXT);
+};
+
 /** In these tests, the state of a fold is its last message. */
 async function fold(node: GuardedNode, name: string, settings: object, state: unknown) {
   await node.prepare("PUT", `/v1/stream/orders/${name}`, JSON_TYPE, JSON.stringify([state]));
@@ -154,6 +159,7 @@ const LARGE: Readonly<Record<string, Readonly<Record<string, Large>>>> = {
   "GET /{bucket}/{stream}/snapshot/{offset}": {
     "": { fill: snapshot, path: `/orders/1/snapshot/${AT}` },
   },
+  "GET /{bucket}/{stream}/checkpoint": { "": { fill: checkpoint, path: "/orders/1/checkpoint" } },
   "GET /{bucket}/{stream}/bootstrap": {
     "with a snapshot": { fill: snapshot, path: "/orders/1/bootstrap" },
     "with messages": { fill: short, path: "/orders/1/bootstrap", ownBytes: STRETCH_BYTES },
