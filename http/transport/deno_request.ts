@@ -9,7 +9,7 @@ export class DenoRequest implements HttpRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: HttpHeaders;
-  readonly sharesWindow: boolean;
+  readonly sharesWindow?: true;
   readonly #request: Request;
 
   constructor(request: Request) {
@@ -18,7 +18,7 @@ export class DenoRequest implements HttpRequest {
     this.url = request.url;
     this.headers = new ReadHeaders(new Map(request.headers));
     // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
-    this.sharesWindow = this.method !== "GET" && !this.headers.has("host");
+    if (this.method !== "GET" && !this.headers.has("host")) this.sharesWindow = true;
   }
 
   get body(): Request["body"] {
