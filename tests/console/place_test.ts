@@ -84,7 +84,7 @@ consoleTest("a phone keeps the place, and shows menus and backlogs", async ({ ur
   });
   await createStream(url, "jobs/a", "application/json", "[1,2,3]");
   await page.goto(`${adminUrl}/#/subscriptions`);
-  await assertInSight(page.getByRole("gridcell", { name: "3", exact: true }));
+  await assertInSight(page.getByRole("gridcell", { name: "~3", exact: true }));
 });
 
 consoleTest("the keys begin where a seek or a link has led", async ({ url }) => {

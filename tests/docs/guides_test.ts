@@ -42,7 +42,7 @@ Deno.test("the page of the FastAPI recipe can retry a refused question", async (
   const responses = [new Response("No", { status: 429 }), Response.json("/answers/1")];
   const location = { hash: "" }, retry = { hidden: true, onclick: async () => {} };
   const fetch = () => Promise.resolve(responses.shift());
-  const globals = { location, retry, fetch, output: {}, addEventListener() {} };
+  const globals = { location, retry, fetch, output: { style: {} }, addEventListener() {} };
   await runInNewContext(`${code}ask("Why?")`, globals);
   assert.deepEqual([location.hash, retry.hidden], ["", false]);
   await retry.onclick();
