@@ -293,11 +293,6 @@ Deno.test("GroupState.import() restores pending snapshots that change during the
   assert.ok(seen.has("RareParts.pending"));
 });
 
-Deno.test("GroupState.import() restores checkpoints that change during the export", async () => {
-  const seen = await checkHistories(fc.constant("checkpoints"), [SINCE.checkpoints]);
-  assert.ok(seen.has("RareParts.checkpoint"));
-});
-
 Deno.test("GroupState.import() restores small objects that change during the export", async () => {
   for (const name of ["snapshots", "swaps"] as const) {
     const seen = await checkHistories(fc.constant(name), [SINCE.smallObjects]);
@@ -327,7 +322,8 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
   ]);
 
   const newest = await checkHistories(fc.constant("later"), [SINCE.rememberingReplacements]);
-  for (const field of newest) seen.add(field);
+  const saved = await checkHistories(fc.constant("checkpoints"), [SINCE.checkpoints]);
+  for (const field of [...newest, ...saved]) seen.add(field);
 
   // A field that nothing sets could be lost unnoticed. The fixed history has those that chance can miss.
   for (const state of await fixedStates()) liveState(state, seen);
