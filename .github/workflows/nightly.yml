@@ -19,8 +19,8 @@ jobs:
         with:
           node-version: 26
       # A seed that fails prints the command that repeats it.
-      - run: npx --yes deno@2.9.10 task sim --jobs 4 --marks
-      - run: npx --yes deno@2.9.10 task sim --jobs 4 --copies --seeds 1000
+      - run: npx --yes deno@2.9.11 task sim --jobs 4 --marks
+      - run: npx --yes deno@2.9.11 task sim --jobs 4 --copies --seeds 1000
 
   long:
     name: Long tests (${{ matrix.stages }})

@@ -35,7 +35,7 @@ jobs:
         platform: [linux-x64, linux-arm64, macos-arm64]
         include:
           - { runtime: node, build: npm run binary }
-          - { runtime: deno, build: npx --yes deno@2.9.10 task compile, suffix: -deno }
+          - { runtime: deno, build: npx --yes deno@2.9.11 task compile, suffix: -deno }
           - { runner: ubuntu-latest, platform: linux-x64 }
           - { runner: ubuntu-24.04-arm, platform: linux-arm64 }
           - { runner: macos-latest, platform: macos-arm64 }
@@ -48,7 +48,7 @@ jobs:
         with:
           node-version: 26
       - run: ${{ matrix.build }}
-      - run: npx --yes deno@2.9.10 test -A --no-check --config tests/deno.json tests/binary
+      - run: npx --yes deno@2.9.11 test -A --no-check --config tests/deno.json tests/binary
         env:
           URSULA_TEST_BINARIES: dist
       - run: cp ../LICENSE . && tar -czf "../$NAME.tar.gz" ursula ursulactl LICENSE*
@@ -75,7 +75,7 @@ jobs:
         run: |
           image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           docker build -f deploy/Dockerfile -t "$image" .
-          npx --yes deno@2.9.10 task smoke --data-dir /data \
+          npx --yes deno@2.9.11 task smoke --data-dir /data \
             docker run --rm --network host --volume smoke:/data --volume /tmp:/tmp "$image"
           echo "$GH_TOKEN" | docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin
           docker push "$image"

@@ -40,5 +40,5 @@ jobs:
         with:
           # The oldest version that the README allows.
           node-version: 26
-      - run: npx --yes deno@2.9.10 task first-steps
+      - run: npx --yes deno@2.9.11 task first-steps
       - run: npm test -- quick unit-slow http-slow

@@ -18,7 +18,7 @@ import process from "node:process";
 import { onNpmEnd } from "../../io/npm.js";
 import { ROOT } from "./convert.js";
 
-const VERSION = "2.9.10";
+const VERSION = "2.9.11";
 const isWindows = process.platform === "win32";
 const FOLDER = join(ROOT, "dist", `deno-${VERSION}-${process.platform}-${process.arch}`);
 const COPY = join(FOLDER, isWindows ? "deno.exe" : "deno");

@@ -12,4 +12,4 @@ runs:
             --component clippy,rustfmt
         echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
     - shell: bash
-      run: npx --yes deno@2.9.10 run -A tests/runner/require_stage.ts rust
+      run: npx --yes deno@2.9.11 run -A tests/runner/require_stage.ts rust
