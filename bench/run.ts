@@ -9,71 +9,69 @@ import { wrkIsAbsent } from "./load/run.ts";
 import { machineIsUnfit } from "./peers/cores.ts";
 import { stopAll } from "./peers/process.ts";
 import { type Chapter, markdown } from "./report.ts";
-import { readResults, ROUNDS_MIN, saveResult } from "./results.ts";
-import { background } from "./scenarios/background.ts";
+import { ROUNDS_MIN, saveResult } from "./results.ts";
+import type { Sample } from "./samples.ts";
 import { failover } from "./scenarios/failover.ts";
-import { longPollFanOut, reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
+import { reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
 import { firstLoad } from "./scenarios/first_load.ts";
 import { latency } from "./scenarios/latency.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
-import { garbageCollection } from "./scenarios/garbage_collection.ts";
 import { greedy } from "./scenarios/greedy.ts";
-import { coldSize, history } from "./scenarios/history.ts";
-import { idleTraffic } from "./scenarios/idle_traffic.ts";
+import { history } from "./scenarios/history.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSaturated, liveSpread } from "./scenarios/live_spread.ts";
-import { manyAnswersPython, multiWrite, tokenCost } from "./scenarios/many_answers.ts";
-import { oneWriter } from "./scenarios/one_writer.ts";
+import { multiWrite, tokenCost } from "./scenarios/many_answers.ts";
 import { overload } from "./scenarios/overload.ts";
 import { parked } from "./scenarios/parked.ts";
 import { routes } from "./scenarios/routes.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { shardBalance } from "./scenarios/shard_balance.ts";
-import { restart, start } from "./scenarios/start.ts";
+import { start } from "./scenarios/start.ts";
 import { startMemory } from "./scenarios/start_memory.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
 
-const SCENARIOS: Scenario[] = [
-  fsyncAppend,
-  shardBalance,
-  multiWrite,
-  tokenCost,
-  manyAnswersPython,
-  oneWriter,
-  jobQueue,
-  background,
-  sseFanOut,
-  longPollFanOut,
-  reconnectStorm,
-  liveSpread,
-  liveSaturated,
-  garbageCollection,
-  history,
-  coldSize,
-  parked,
-  start,
-  restart,
-  startMemory,
-  threeNodes,
+/** The scenarios behind the tables of README.md, the most important first. */
+const PUBLISHED: Scenario[] = [
   latency,
+  fsyncAppend,
   routes,
-  firstLoad,
+  tokenCost,
+  liveSpread,
+  sseFanOut,
+  reconnectStorm,
+  liveSaturated,
+  multiWrite,
+  history,
+  start,
   failover,
-  idleTraffic,
-  overload,
-  greedy,
+  threeNodes,
+  jobQueue,
+  firstLoad,
 ];
+/** These have no table. They show whether a change has made something worse. */
+const CHECKS: Scenario[] = [greedy, overload, shardBalance, parked, startMemory];
+const SCENARIOS = [...PUBLISHED, ...CHECKS];
+
+/** The length of a round, unless a scenario has its own. */
+const SECONDS = 5;
+
+function listOf(scenarios: Scenario[]): string {
+  return scenarios.map(({ name, about }) => `  ${name.padEnd(18)} ${about}`).join("\n");
+}
 
 const USAGE = `usage: deno task bench [options] [scenario…]
 
-scenarios (all when none is named):
-${SCENARIOS.map(({ name, about }) => `  ${name.padEnd(18)} ${about}`).join("\n")}
+published scenarios (all of them when none is named):
+${listOf(PUBLISHED)}
+
+checks for regressions:
+${listOf(CHECKS)}
 
 options:
   --rounds N    measurements of each server, of which the median counts (as published, mostly ${ROUNDS_MIN})
-  --seconds N   length of one measurement (5)
+  --seconds N   length of one measurement (as published, mostly 2 to ${SECONDS})
   --patience N  seconds to wait for other processes to leave the cores alone (30)
-  --save        save the results for bench/README.md; without scenarios, repeat all saved runs
+  --save        save each scenario for bench/README.md as it ends; not with --seconds
   --json        print JSON instead of Markdown
   --help        this text`;
 
@@ -102,7 +100,7 @@ function commandLine() {
       allowPositionals: true,
       options: {
         rounds: { type: "string" },
-        seconds: { type: "string", default: "5" },
+        seconds: { type: "string" },
         patience: { type: "string", default: "30" },
         save: { type: "boolean", default: false },
         json: { type: "boolean", default: false },
@@ -115,50 +113,61 @@ function commandLine() {
 }
 
 function chosen(names: string[]): Scenario[] {
-  if (names.length === 0) return SCENARIOS;
+  if (names.length === 0) return PUBLISHED;
   return names.map((name) =>
     SCENARIOS.find((scenario) => scenario.name === name) ??
       fail(`there is no scenario ${name}\n\n${USAGE}`)
   );
 }
 
-/** The settings with which the published figures of a scenario were measured. */
-function asPublished({ name, roundsMin = ROUNDS_MIN }: Scenario, settings: Settings): Settings {
-  const seconds = readResults()[name]?.seconds ?? settings.seconds;
-  return { ...settings, rounds: roundsMin, seconds };
+/** A scenario that throws is reported as not measured, so that the later ones still run. */
+async function samplesOf(scenario: Scenario, settings: Settings): Promise<Sample[]> {
+  try {
+    return await scenario.run(settings);
+  } catch (error) {
+    console.error(error);
+    await stopAll();
+    const missing = error instanceof Error ? error.message : String(error);
+    return [{ subject: scenario.name, figures: {}, rounds: [], failures: [], missing }];
+  }
 }
 
 async function main(): Promise<void> {
   const { values, positionals } = commandLine();
   if (values.help) return console.log(USAGE);
   const scenarios = chosen(positionals);
-  const unfit = machineIsUnfit() ?? await wrkIsAbsent();
-  if (unfit !== undefined) fail(unfit);
-
   const rounds = values.rounds === undefined ? undefined : positive("rounds", values.rounds);
-  const settings: Settings = {
-    rounds: rounds ?? ROUNDS_MIN,
-    seconds: positive("seconds", values.seconds),
-    patienceMs: seconds("patience", values.patience) * 1000,
-    progress: (line) => console.error(`  ${line}`),
-  };
-  const isRepeat = values.save && positionals.length === 0;
-  for (const { name, roundsMin = ROUNDS_MIN } of values.save && !isRepeat ? scenarios : []) {
+  const length = values.seconds === undefined ? undefined : positive("seconds", values.seconds);
+  const patienceMs = seconds("patience", values.patience) * 1000;
+  for (const scenario of values.save ? scenarios : []) {
+    const { name, roundsMin = ROUNDS_MIN } = scenario;
+    if (!PUBLISHED.includes(scenario)) fail(`${name} has no table, so there is nothing to save`);
+    if (length !== undefined) fail("--save uses the published lengths, so leave out --seconds");
     if ((rounds ?? roundsMin) < roundsMin) {
       fail(`--save needs ${roundsMin} rounds or more for ${name}`);
     }
   }
+  const unfit = machineIsUnfit() ?? await wrkIsAbsent();
+  if (unfit !== undefined) fail(unfit);
+
   const chapters: Chapter[] = [];
   const unsaved: string[] = [];
   for (const scenario of scenarios) {
     console.error(`${scenario.name}: ${scenario.about}`);
-    const own = isRepeat
-      ? asPublished(scenario, settings)
-      : { ...settings, rounds: rounds ?? scenario.roundsMin ?? ROUNDS_MIN };
-    const samples = await scenario.run(own);
+    const settings: Settings = {
+      rounds: rounds ?? scenario.roundsMin ?? ROUNDS_MIN,
+      seconds: length ?? scenario.seconds ?? SECONDS,
+      patienceMs,
+      progress: (line) => console.error(`  ${line}`),
+    };
+    const beganMs = performance.now();
+    const samples = await samplesOf(scenario, settings);
     chapters.push({ scenario, samples });
-    const problem = values.save && await saveResult(scenario, own, samples);
-    if (problem) unsaved.push(`${scenario.name} was not saved: ${problem}`);
+    settings.progress(`took ${Math.round((performance.now() - beganMs) / 1000)} s`);
+    if (!values.save) continue;
+    const problem = await saveResult(scenario, settings, samples);
+    settings.progress(problem === undefined ? "saved" : `not saved: ${problem}`);
+    if (problem !== undefined) unsaved.push(`${scenario.name} was not saved: ${problem}`);
   }
   if (values.json) {
     const named = chapters.map(({ scenario, samples }) => ({ samples, name: scenario.name }));

@@ -94,6 +94,31 @@ export async function interleave(subjects: Subject[], settings: Rounds): Promise
   return [...samples.values()];
 }
 
+/** A subject whose rounds follow each other on one server. */
+export interface WarmSubject<S extends Running = Running> extends Omit<Subject<S>, "measure"> {
+  /** Warms a new server up, and returns the figures of each round. */
+  measure(server: S): Promise<Figures[]>;
+}
+
+/**
+ * Measures one subject after the other, each with a single start and warm-up. This is for long
+ * warm-ups. Unlike with {@linkcode interleave}, a slow minute of the machine hits only one subject.
+ */
+export async function oneByOne(subjects: WarmSubject[], settings: Rounds): Promise<Sample[]> {
+  // A disturbed subject is repeated, so it can have several series of rounds.
+  const seriesOf = new Map<Figures | undefined, Figures[]>();
+  const whole = subjects.map((subject): Subject => ({
+    ...subject,
+    async measure(server) {
+      const rounds = await subject.measure(server), figures = medians(rounds);
+      seriesOf.set(figures, rounds);
+      return figures;
+    },
+  }));
+  const samples = await interleave(whole, { ...settings, rounds: 1 });
+  return samples.map((sample) => ({ ...sample, rounds: seriesOf.get(sample.rounds[0]) ?? [] }));
+}
+
 /** The figure that says how much other processes took of the two cores, as a share of one. */
 export const OTHERS = "others share";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { interleave, median, round, type Subject } from "./samples.ts";
+import { interleave, median, oneByOne, round, type Subject } from "./samples.ts";
 
 Deno.test("median() takes the mean of the middle two when there is no middle", () => {
   assert.equal(median([5, 1, 3]), 3);
@@ -47,4 +47,23 @@ Deno.test("interleave() says why and starts nothing when a peer is not at hand",
   });
   assert.deepEqual(order, []);
   assert.equal(samples[0]?.missing, "not installed");
+});
+
+Deno.test("oneByOne() keeps every round of a single start, and reports a failure", async () => {
+  let starts = 0;
+  const peer = {
+    name: "a server",
+    absent: () => Promise.resolve(undefined),
+    start: () => Promise.resolve({ pid: ++starts, port: 0, prefix: "/", stop: async () => {} }),
+  };
+  const rounds = [{ ms: 3 }, { ms: 1 }, { ms: 2 }];
+  const samples = await oneByOne([
+    { name: "good", peer, measure: () => Promise.resolve(rounds) },
+    { name: "bad", peer, measure: () => Promise.reject(new Error("got 503")) },
+  ], { rounds: 3, patienceMs: 0, progress() {} });
+  assert.equal(starts, 2);
+  assert.deepEqual(samples, [
+    { subject: "good", figures: { ms: 2 }, rounds, failures: [], missing: undefined },
+    { subject: "bad", figures: {}, rounds: [], failures: ["got 503"], missing: "got 503" },
+  ]);
 });

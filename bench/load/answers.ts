@@ -1,5 +1,5 @@
 /**
- * Answers of a model in English, as the events that OpenAI's API and the AI SDK send for them.
+ * Answers of a model in English, as the events that OpenAI's API sends for them.
  *
  * @module
  */
@@ -9,36 +9,30 @@ import { randomBytes } from "node:crypto";
 const DOCS = new URL("../../docs/", import.meta.url);
 const ANSWER_TOKENS = 500;
 
-/** The events of each format for an answer. */
-export const FORMATS = {
-  "OpenAI": (tokens: readonly string[]): object[] => {
-    const same = {
-      id: `chatcmpl-${idOf(29)}`,
-      object: "chat.completion.chunk",
-      created: Math.floor(Date.now() / 1000),
-      model: "gpt-4o-2024-08-06",
-      service_tier: "default",
-      system_fingerprint: "fp_cbf1785567",
-    };
-    return tokens.map((content) => ({
-      ...same,
-      choices: [{ index: 0, delta: { content }, logprobs: null, finish_reason: null }],
-    }));
-  },
-  "AI SDK": (tokens: readonly string[]): object[] => {
-    const id = `msg_${idOf(24)}`;
-    return tokens.map((delta) => ({ type: "text-delta", id, delta }));
-  },
-} as const;
+/** The events of an answer. */
+function eventsOf(tokens: readonly string[]): object[] {
+  const same = {
+    id: `chatcmpl-${idOf(29)}`,
+    object: "chat.completion.chunk",
+    created: Math.floor(Date.now() / 1000),
+    model: "gpt-4o-2024-08-06",
+    service_tier: "default",
+    system_fingerprint: "fp_cbf1785567",
+  };
+  return tokens.map((content) => ({
+    ...same,
+    choices: [{ index: 0, delta: { content }, logprobs: null, finish_reason: null }],
+  }));
+}
 
 /** Yields answers, each as its events in ASCII JSON. Their text comes from the manual. */
-export function* answers(format: keyof typeof FORMATS): Generator<string[], never> {
+export function* answers(): Generator<string[], never> {
   const pages = [...Deno.readDirSync(DOCS)].filter(({ name }) => name.endsWith(".md"));
   const text = pages.map(({ name }) => Deno.readTextFileSync(new URL(name, DOCS))).join(" ");
   const tokens = text.replace(/```[^]*?```/g, "").replace(/\s+/g, " ")
     .match(/ ?[A-Za-z]{1,8}|[.,:;]/g) ?? [];
   for (let at = 0;; at = (at + ANSWER_TOKENS) % (tokens.length - ANSWER_TOKENS)) {
-    yield FORMATS[format](tokens.slice(at, at + ANSWER_TOKENS)).map((one) => JSON.stringify(one));
+    yield eventsOf(tokens.slice(at, at + ANSWER_TOKENS)).map((one) => JSON.stringify(one));
   }
 }
 

@@ -6,7 +6,7 @@
  */
 
 import { beginConnect, connect, Poller } from "./libc.ts";
-import { type Connection, receiveInto, startReader, Writer } from "./live_clients.ts";
+import { type Connection, receiveInto, SseReader, Writer } from "./live_clients.ts";
 import { answer, type AudiencePlan, type AudienceResult, planOf } from "./plan.ts";
 import { createRequest } from "./requests.ts";
 import { sendAll } from "./seed.ts";
@@ -94,7 +94,7 @@ function poll(poller: Poller, timeoutMs: number, visit: (fd: number) => void): v
 function startConnected(): void {
   poll(connecting, 0, (fd) => {
     connecting.remove(fd);
-    connections.set(fd, startReader(fd, plan.mode, POPULAR, "-1", deliveries));
+    connections.set(fd, new SseReader(fd, POPULAR, "-1", deliveries));
     readers.add(fd);
   });
 }

@@ -4,11 +4,9 @@
  * @module
  */
 
-import { fork, spawn } from "node:child_process";
+import { fork } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import process from "node:process";
-import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { answer, type BackendPlan, type BackendResult, planOf } from "./plan.ts";
@@ -16,19 +14,18 @@ import { cpuMs, Window } from "./window.ts";
 import { createWriters, tokenOf, wallMicros, type Writer } from "./writers.ts";
 
 const plan = planOf<BackendPlan>();
-const backend = await (plan.python ? inPython() : inThisProcess());
+const backend = await openBackend();
 const program = fileURLToPath(new URL("backend_readers.ts", import.meta.url));
 const readers = fork(program, [JSON.stringify(plan)]);
 
-/** The process that writes. */
+/** The writers of all answers. */
 interface Backend {
-  readonly pid: number;
   readonly names: readonly string[];
   /** Spreads the tokens evenly over streams and time. Returns their number. */
   write(seconds: number, isMeasured: boolean): Promise<number>;
 }
 
-async function inThisProcess(): Promise<Backend> {
+async function openBackend(): Promise<Backend> {
   const perMs = plan.streams * (plan.perSecond ?? 1) / 1000;
   const { streams, loopPerSecond } = plan;
   const writers = await createWriters({ ...plan, streams: loopPerSecond ? streams + 1 : streams });
@@ -45,7 +42,6 @@ async function inThisProcess(): Promise<Backend> {
     return total;
   };
   return {
-    pid: process.pid,
     names: writers.map(([name]) => name),
     async write(seconds, isMeasured) {
       if (!loopWriter || !loopPerSecond) return await fire(seconds, isMeasured);
@@ -78,44 +74,27 @@ async function awaitEach(
   return total;
 }
 
-async function inPython(): Promise<Backend> {
-  const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-  const args = [pathOf("backend.py"), JSON.stringify(plan)];
-  const child = spawn(join(plan.modules, "../python/bin/python"), args, {
-    env: { ...process.env, PYTHONPATH: pathOf("../../python/src") },
-    stdio: ["pipe", "pipe", "inherit"],
-  });
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const reply = async () => JSON.parse((await lines.next()).value ?? "");
-  return {
-    pid: child.pid ?? 0,
-    names: await reply(),
-    write(...round) {
-      child.stdin.write(`${JSON.stringify(round)}\n`);
-      return reply();
-    },
-  };
-}
-
 readers.send(backend.names);
 await once(readers, "message");
 await backend.write(plan.warmSeconds, false);
-const window = new Window(plan.pid);
-const readersBeforeMs = cpuMs(readers.pid ?? 0);
-const writerBeforeMs = cpuMs(backend.pid);
-const count = await backend.write(plan.seconds, true);
-const timed = plan.loopPerSecond ? Math.round(plan.seconds * plan.loopPerSecond) : count;
-readers.send(timed);
-const [{ missing, p50Ms }] = await once(readers, "message");
-const writerMs = cpuMs(backend.pid) - writerBeforeMs;
-const { serverCpuMs, wallMs, othersShare } = window.end(writerMs);
-if (missing !== 0) throw new Error(`readers are missing ${missing} of ${timed} tokens`);
-answer(
-  {
+const results: BackendResult[] = [];
+while (results.length < (plan.rounds ?? 1)) {
+  const window = new Window(plan.pid);
+  const readersBeforeMs = cpuMs(readers.pid ?? 0);
+  const writerBeforeMs = cpuMs(process.pid);
+  const count = await backend.write(plan.seconds, true);
+  const timed = plan.loopPerSecond ? Math.round(plan.seconds * plan.loopPerSecond) : count;
+  readers.send(timed);
+  const [{ missing, p50Ms }] = await once(readers, "message");
+  const writerMs = cpuMs(process.pid) - writerBeforeMs;
+  const { serverCpuMs, wallMs, othersShare } = window.end(writerMs);
+  if (missing !== 0) throw new Error(`readers are missing ${missing} of ${timed} tokens`);
+  results.push({
     serverMicros: serverCpuMs * 1000 / count,
     writerMicros: writerMs * 1000 / count,
     p50Ms,
     othersShare: Math.max(0, othersShare - (cpuMs(readers.pid ?? 0) - readersBeforeMs) / wallMs),
-  } satisfies BackendResult,
-);
+  });
+}
+answer(results);
 process.exit(0);

@@ -1,6 +1,7 @@
 /**
  * A live reader on a bare socket for each stream of `backend.ts`. It is a process of its own, so that
- * its CPU time isn't the writer's. Gets the names, and later how many tokens to wait for.
+ * its CPU time isn't the writer's. Gets the names, and after each round how many
+ * tokens to wait for.
  *
  * @module
  */
@@ -46,8 +47,12 @@ process.on("disconnect", () => process.exit(0));
 const [names] = await once(process, "message");
 for (const name of names) read(name);
 process.send?.("reading");
-const [expected] = await once(process, "message");
-for (const endMs = Date.now() + PATIENCE_MS; count < expected && Date.now() < endMs;) {
-  await setTimeout(5);
+for (;;) {
+  const [expected] = await once(process, "message");
+  for (const endMs = Date.now() + PATIENCE_MS; count < expected && Date.now() < endMs;) {
+    await setTimeout(5);
+  }
+  process.send?.({ missing: expected - count, p50Ms: latencies.percentileMs(0.5) });
+  latencies.clear();
+  count = 0;
 }
-process.send?.({ missing: expected - count, p50Ms: latencies.percentileMs(0.5) });

@@ -8,7 +8,7 @@
  */
 
 import { connect, Poller } from "./libc.ts";
-import { type Connection, receiveInto, startReader, Writer } from "./live_clients.ts";
+import { type Connection, receiveInto, SseReader, Writer } from "./live_clients.ts";
 import { answer, type LivePlan, type LiveResult, planOf } from "./plan.ts";
 import { createRequest } from "./requests.ts";
 import { sendAll } from "./seed.ts";
@@ -20,6 +20,7 @@ const pathOf = (stream: number) => `${plan.prefix}s${stream}`;
 const expected = plan.readers * plan.hz * plan.seconds;
 /** Connections that write, each to several streams if there are more. */
 const WRITERS_MAX = 200;
+const GAP_SECONDS = 0.2;
 const latencies = new Latencies(expected * 2);
 const poller = new Poller();
 const connections = new Map<number, Connection>();
@@ -41,7 +42,7 @@ function openReaders(): void {
   const readers: { readonly hasBegun: boolean }[] = [];
   for (let i = 0; i < plan.readers; i++) {
     const path = pathOf(i % plan.streams);
-    readers.push(open((fd) => startReader(fd, plan.mode, path, "now", latencies)));
+    readers.push(open((fd) => new SseReader(fd, path, "now", latencies)));
     poll(0);
   }
   const deadline = performance.now() + 10_000;
@@ -82,22 +83,27 @@ writeFor(plan.warmSeconds, writers, plan.agingPerSecond);
 const beforeBytes = residentBytes(plan.pid);
 openReaders();
 writeFor(plan.warmSeconds, writers);
-latencies.clear();
-const window = new Window(plan.pid);
-writeFor(plan.seconds, writers);
-const span = window.end();
-const deliveries = latencies.count;
-const result: LiveResult = {
-  deliveries,
-  deliveredShare: deliveries / expected,
-  p50Ms: latencies.percentileMs(0.5),
-  p99Ms: latencies.percentileMs(0.99),
-  p999Ms: latencies.percentileMs(0.999),
-  serverShare: span.serverCpuMs / span.wallMs,
-  cpuMicros: span.serverCpuMs * 1000 / deliveries,
-  addedBytes: residentBytes(plan.pid) - beforeBytes,
-  loadShare: span.loadShare,
-  othersShare: span.othersShare,
-};
-answer(result);
+const results: LiveResult[] = [];
+while (results.length < plan.rounds) {
+  // The messages that waited while the previous round was evaluated must not count.
+  writeFor(GAP_SECONDS, writers);
+  latencies.clear();
+  const window = new Window(plan.pid);
+  writeFor(plan.seconds, writers);
+  const span = window.end();
+  const deliveries = latencies.count;
+  results.push({
+    deliveries,
+    deliveredShare: deliveries / expected,
+    p50Ms: latencies.percentileMs(0.5),
+    p99Ms: latencies.percentileMs(0.99),
+    p999Ms: latencies.percentileMs(0.999),
+    serverShare: span.serverCpuMs / span.wallMs,
+    cpuMicros: span.serverCpuMs * 1000 / deliveries,
+    addedBytes: residentBytes(plan.pid) - beforeBytes,
+    loadShare: span.loadShare,
+    othersShare: span.othersShare,
+  });
+}
+answer(results);
 Deno.exit(0);

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { headerOf, ResponseReader } from "./http_response.ts";
+import { ResponseReader } from "./http_response.ts";
 import { receive, sendText } from "./libc.ts";
 import { appendRequest, readRequest } from "./requests.ts";
 import { type Latencies, StampScanner } from "./stamp.ts";
@@ -33,8 +33,10 @@ export class SseReader implements Connection {
   readonly #latencies: Latencies;
   readonly #ask: () => void;
 
-  constructor(fd: number, request: string, latencies: Latencies) {
+  /** @param offset where to start, such as `-1` or `now` */
+  constructor(fd: number, path: string, offset: string, latencies: Latencies) {
     this.#latencies = latencies;
+    const request = readRequest(path, `offset=${offset}&live=sse`);
     this.#ask = () => sendText(fd, request);
     this.#ask();
   }
@@ -50,48 +52,6 @@ export class SseReader implements Connection {
     }
     this.#scanner.scan(bytes, 0, length, this.#latencies);
   }
-}
-
-/** A long-poll reader. After each response, it at once asks for the next offset. */
-export class LongPollReader implements Connection {
-  readonly hasBegun = true;
-  readonly #scanner = new StampScanner();
-  readonly #responses: ResponseReader;
-
-  constructor(fd: number, path: string, offset: string, latencies: Latencies) {
-    let cursor: string | undefined;
-    const ask = (): void => {
-      const more = cursor === undefined ? "" : `&cursor=${cursor}`;
-      sendText(fd, readRequest(path, `offset=${offset}&live=long-poll${more}`));
-    };
-    this.#responses = new ResponseReader({
-      onHead(status, head) {
-        if (status !== 200 && status !== 204) throw new Error(`long-poll: ${head.slice(0, 200)}`);
-        offset = headerOf(head, "stream-next-offset") ?? offset;
-        cursor = headerOf(head, "stream-cursor");
-      },
-      onBody: (bytes, from, to) => this.#scanner.scan(bytes, from, to, latencies),
-      onEnd: ask,
-    });
-    ask();
-  }
-
-  take(bytes: Uint8Array, length: number): void {
-    this.#responses.feed(bytes, length);
-  }
-}
-
-/** Starts to read a stream from an offset, such as `-1` or `now`. */
-export function startReader(
-  fd: number,
-  mode: "sse" | "long-poll",
-  path: string,
-  offset: string,
-  latencies: Latencies,
-): SseReader | LongPollReader {
-  return mode === "sse"
-    ? new SseReader(fd, readRequest(path, `offset=${offset}&live=sse`), latencies)
-    : new LongPollReader(fd, path, offset, latencies);
 }
 
 /** Appends, whether or not the last append was answered. */

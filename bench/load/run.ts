@@ -154,7 +154,7 @@ async function run(
 /**
  * Runs a program of this folder.
  *
- * @param program its file name, or the path of a native one
+ * @param program its file name
  * @param plan what {@linkcode planOf} returns in the program
  * @param niceness 0 to 19; a higher value lowers its priority on its core
  * @param modules a folder with npm packages that it needs
@@ -166,13 +166,13 @@ export async function runLoad<T>(
   { niceness = 0, modules, runtime }: {
     niceness?: number;
     modules?: string | undefined;
-    runtime?: "Deno" | "Node" | "native";
+    runtime?: "Deno" | "Node";
   } = {},
 ): Promise<T> {
   const script = new URL(program, import.meta.url).pathname;
   const resolution = modules === undefined ? [] : ["--no-config", "--node-modules-dir=manual"];
   const start = runtime === "Node" ? [nodePath()] : ["deno", "run", "-A", ...resolution];
-  const pinned = ["taskset", "-c", String(LOAD_CORE), ...runtime === "native" ? [] : start, script];
+  const pinned = ["taskset", "-c", String(LOAD_CORE), ...start, script];
   const output = await new Deno.Command("nice", {
     args: ["-n", String(niceness), ...pinned, JSON.stringify(plan)],
     cwd: modules && `${modules}/..`,

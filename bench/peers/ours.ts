@@ -28,16 +28,11 @@ interface Place {
   /** More flags, and their secrets. */
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Flags of V8, besides those of an ordinary start. */
-  readonly v8Flags?: readonly string[];
-  /** Gets what it prints, piece by piece. */
-  readonly onOutput?: (text: string) => void;
 }
 
 /** With nothing on disk, or with every append synced before it is acknowledged. */
 export function ours(storage: "memory" | "fsync", place: Place = {}): RestartablePeer {
   const { shards = 1, runtime = "Deno", cores, adminPort = 0, flags = [], env } = place;
-  const { v8Flags = [], onOutput } = place;
   const name = runtime === "Deno" ? "this server" : `this server on ${runtime}`;
   return {
     name: `${name}, ${storage}${cores === undefined ? "" : `, ${cores.length} cores`}`,
@@ -57,7 +52,6 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Restartabl
       return startProcess({
         command,
         args: [
-          ...(runtime === "Node" ? v8Flags : []),
           ...first,
           "--listen",
           `127.0.0.1:${port}`,
@@ -72,8 +66,7 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Restartabl
         ],
         cwd: ROOT,
         cores,
-        env: v8Flags.length === 0 ? env : { ...env, DENO_V8_FLAGS: v8Flags.join() },
-        onOutput,
+        env,
         port,
         prefix: "/v1/stream/",
         scratch,

@@ -43,8 +43,6 @@ export interface ServerProcess {
   readyText?: string;
   /** How long it may take to get ready. @default 30_000 */
   patienceMs?: number;
-  /** Gets what it prints, piece by piece. */
-  onOutput?: ((text: string) => void) | undefined;
 }
 
 /** Starts a server. @throws {Error} with its output, if it exits or doesn't get ready in time */
@@ -52,10 +50,8 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
   // A shell raises the limit of open files to the hard limit, and then execs the server.
   const script = 'ulimit -n "$(ulimit -Hn)"; exec taskset -c "$0" "$@"';
   const cores = server.cores ?? [SERVER_CORE];
-  // C's stdio, with which V8 prints, would hold back what goes to a pipe.
-  const byLine = server.onOutput === undefined ? [] : ["stdbuf", "-oL"];
   const child = new Deno.Command("sh", {
-    args: ["-c", script, cores.join(), ...byLine, server.command, ...server.args],
+    args: ["-c", script, cores.join(), server.command, ...server.args],
     cwd: server.cwd,
     env: { NO_COLOR: "1", ...server.env },
     stdout: "piped",
@@ -66,7 +62,6 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
     for await (const piece of output.pipeThrough(new TextDecoderStream())) {
       // The end is enough for an error message.
       said.text = (said.text + piece).slice(-4000);
-      server.onOutput?.(piece);
     }
   }));
   const ended = { value: false };

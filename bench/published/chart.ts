@@ -1,13 +1,6 @@
-/** The charts of latency against load. @module */
+/** The chart of latency against load. @module */
 
 import { median } from "../samples.ts";
-import {
-  AUDIENCES,
-  BYSTANDER_P99,
-  FAN_OUT_SERVERS,
-  READER_P99,
-  subjectOf,
-} from "../scenarios/fan_out.ts";
 import { RATES } from "../scenarios/latency.ts";
 import { CLUSTERS, format, machineOf, roundsOf } from "./figures.ts";
 
@@ -43,22 +36,6 @@ export function latencyChart(): string {
     panels: { "Median latency, ms": "p50 ms", "p99 latency, ms": "p99 ms" },
     rounds: (server, rate, figure) =>
       roundsOf("latency", subjects[server] ?? "", `${rate}/s ${figure}`),
-  });
-}
-
-/** The text of `bench/fan_out.svg`. */
-export function fanOutChart(): string {
-  return svgOf({
-    machine: machineOf("sse-fan-out"),
-    servers: Object.keys(FAN_OUT_SERVERS),
-    axis: "SSE readers",
-    loads: AUDIENCES,
-    panels: {
-      "p99 to the reader, ms": READER_P99,
-      "p99 of an append to another stream, ms": BYSTANDER_P99,
-    },
-    rounds: (server, readers, figure) =>
-      roundsOf("sse-fan-out", subjectOf(server, readers), figure),
   });
 }
 

@@ -38,7 +38,6 @@ export const TOKEN_WRITERS = {
   "On Node": `100 answers of 20/s: ${ON_NODE}; ursula client on Node`,
   "On Deno": `100 answers of 20/s: ${ON_DENO}; ursula client on Deno`,
   [OFFICIAL]: "100 answers of 20/s: official Rust, WAL; official client on Deno",
-  "The same, writer on Node": "100 answers of 20/s: official Rust, WAL; official client on Node",
   "Redis": `100 answers of 20/s: ${REDIS}; redis client on Node`,
 };
 
@@ -63,14 +62,12 @@ export const JOB_QUEUES = {
   "pg-boss": "pg-boss, PostgreSQL",
 };
 
-/** Those of `live-spread`, with readers in this mode. */
-export function spreadServers(mode: string): Record<string, string> {
-  return {
-    "On Node": `this server on Node, memory, ${mode}`,
-    "On Deno": `this server, memory, ${mode}`,
-    [OFFICIAL]: `official Rust, memory, ${mode}`,
-  };
-}
+/** Those of `live-spread`. */
+export const SPREAD = {
+  "On Node": "this server on Node, memory, sse",
+  "On Deno": "this server, memory, sse",
+  [OFFICIAL]: "official Rust, memory, sse",
+};
 
 /** The value of a figure in each round. @throws if the results don't have it */
 export function roundsOf(scenario: string, subject: string, figure: string): number[] {

@@ -9,13 +9,12 @@ import {
   format,
   JOB_QUEUES,
   LOOP_WRITERS,
-  machineOf,
   MULTI_WRITERS,
   OFFICIAL,
   roundsOf,
   SATURATED,
   SINGLE_NODES,
-  spreadServers,
+  SPREAD,
   TOKEN_WRITERS,
 } from "./figures.ts";
 
@@ -52,8 +51,8 @@ const COMPARISONS: readonly Comparison[] = [
     "CPU µs/delivery",
     SATURATED,
   ],
-  ["Ten readers a stream: p99", OFFICIAL, "live-spread", "p99 ms", spreadServers("sse")],
-  ["Ten readers a stream: p99.9", OFFICIAL, "live-spread", "p99.9 ms", spreadServers("sse")],
+  ["Ten readers a stream: p99", OFFICIAL, "live-spread", "p99 ms", SPREAD],
+  ["Ten readers a stream: p99.9", OFFICIAL, "live-spread", "p99.9 ms", SPREAD],
   ["1,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(1_000)],
   ["15,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(15_000)],
   ["15,000 readers: p99 of other appends", OFFICIAL, "sse-fan-out", BYSTANDER_P99, readers(15_000)],
@@ -69,7 +68,7 @@ const COMPARISONS: readonly Comparison[] = [
   ["Single jobs: median to the worker", "pg-boss", "jobs", "p50 ms", JOB_QUEUES],
 ];
 
-export const STANDINGS_HEAD = ["Time or cost", "Peer", "On Node", "On Deno", "Machine"];
+export const STANDINGS_HEAD = ["Time or cost", "Peer", "On Node", "On Deno"];
 
 /** Returns a row for each comparison, and for each request in which a runtime is behind. */
 export function standings(): string[][] {
@@ -78,7 +77,7 @@ export function standings(): string[][] {
     ([title, peer, scenario, figure, subjects]) => {
       const rounds = (label: string) => roundsOf(scenario, subjects[label] ?? label, figure);
       const cells = ["On Node", "On Deno"].map((label) => standingOf(rounds(label), rounds(peer)));
-      return [title, peer, ...cells, machineOf(scenario)];
+      return [title, peer, ...cells];
     },
   );
 }

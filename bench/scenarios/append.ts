@@ -22,11 +22,7 @@ export const CONNECTIONS = 64;
 export const MANY = 256;
 
 /** A server under a closed loop of appends. */
-export function appends(
-  peer: Peer,
-  settings: Settings,
-  { connections = CONNECTIONS, name = peer.name }: { connections?: number; name?: string } = {},
-): Subject {
+export function appends(peer: Peer, settings: Settings, name: string): Subject {
   return {
     name,
     peer,
@@ -34,7 +30,7 @@ export function appends(
       const { port, pid, prefix } = server;
       const create: CreatePlan = { port, pid, prefix, count: STREAMS };
       await runLoad("create.ts", create);
-      const work = { port, pid, prefix, streams: STREAMS, connections, bytes: BYTES };
+      const work = { port, pid, prefix, streams: STREAMS, connections: CONNECTIONS, bytes: BYTES };
       await runWrk({ ...work, seconds: WARM_SECONDS });
       const result = await runWrk({ ...work, seconds: settings.seconds });
       return {

@@ -1,4 +1,4 @@
-/** Jobs of a queue, one by one and in batches, beside pg-boss. @module */
+/** Jobs of a queue, beside pg-boss. @module */
 
 import type { JobsPlan, JobsResult } from "../load/plan.ts";
 import { runLoad } from "../load/run.ts";
@@ -19,8 +19,6 @@ function jobs(peer: Peer, { seconds }: Settings, modules?: string): Subject {
       const result = await runLoad<JobsResult>("jobs.ts", plan, { modules });
       return {
         "jobs/s": result.perSecond,
-        "jobs/s in batches": result.batchedPerSecond,
-        ...result.consumedPerSecond && { "the same, singly": result.consumedPerSecond },
         "server CPU µs": result.serverCpuMicros,
         "worker CPU µs": result.workerCpuMicros,
         "p50 ms": result.p50Ms,
@@ -30,13 +28,11 @@ function jobs(peer: Peer, { seconds }: Settings, modules?: string): Subject {
   };
 }
 
-/**
- * Each job, or each batch of 100, has a stream of its own. For a batch, pg-boss updates a row per job,
- * and Ursula stores one position. The latency is that of single jobs, from sending one to its handler.
- */
+/** Each job has a stream of its own. The latency is from sending a job to its handler. */
 export const jobQueue: Scenario = {
   name: "jobs",
   about: "jobs that 10 workers take, each synced, and how soon they get one",
+  seconds: 3,
   run: (settings) =>
     interleave([
       jobs(oursFsyncNode, settings),

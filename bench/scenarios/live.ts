@@ -3,7 +3,7 @@
 import type { LivePlan, LiveResult } from "../load/plan.ts";
 import { runLoad } from "../load/run.ts";
 import type { Peer } from "../peers/peer.ts";
-import { DELIVERED, OTHERS, type Subject } from "../samples.ts";
+import { DELIVERED, OTHERS, type WarmSubject } from "../samples.ts";
 
 /** The part of a {@linkcode LivePlan} that a scenario chooses. */
 export type LiveShape = Omit<LivePlan, "port" | "pid" | "prefix">;
@@ -11,13 +11,13 @@ export type LiveShape = Omit<LivePlan, "port" | "pid" | "prefix">;
 const MIB = 1024 * 1024;
 
 /** A server with live readers and their writers. */
-export function liveReaders(peer: Peer, shape: LiveShape, name = peer.name): Subject {
+export function liveReaders(peer: Peer, shape: LiveShape, name = peer.name): WarmSubject {
   return {
     name,
     peer,
     async measure({ port, pid, prefix }) {
-      const result = await runLoad<LiveResult>("live.ts", { ...shape, port, pid, prefix });
-      return {
+      const results = await runLoad<LiveResult[]>("live.ts", { ...shape, port, pid, prefix });
+      return results.map((result) => ({
         "CPU µs/delivery": result.cpuMicros,
         "MiB for readers": result.addedBytes / MIB,
         "p50 ms": result.p50Ms,
@@ -27,7 +27,7 @@ export function liveReaders(peer: Peer, shape: LiveShape, name = peer.name): Sub
         [DELIVERED]: result.deliveredShare,
         "load share": result.loadShare,
         [OTHERS]: result.othersShare,
-      };
+      }));
     },
   };
 }

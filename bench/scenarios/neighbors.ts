@@ -211,7 +211,7 @@ async function writePatches({ origin }: Site): Promise<void> {
 
 /** Writes streams with a megabyte of OpenAI's events each. */
 async function writeHistories({ origin }: Site, count: number): Promise<void> {
-  const ursula = new Ursula(origin), source = answers("OpenAI");
+  const ursula = new Ursula(origin), source = answers();
   await inParallel(Array.from({ length: count }, (_, n) => n), 4, async (n) => {
     const stream = ursula.stream<string>(`history/s${n}`, { json: "text" });
     await stream.create();

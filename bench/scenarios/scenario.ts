@@ -20,5 +20,7 @@ export interface Scenario {
   about: string;
   /** Rounds that its figures need to be published, if the usual number would take too long. */
   roundsMin?: number;
+  /** The published length of a round. @default 5 */
+  seconds?: number;
   run(settings: Settings): Promise<Sample[]>;
 }

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { fanOutChart, latencyChart } from "../../bench/published/chart.ts";
+import { latencyChart } from "../../bench/published/chart.ts";
 import { benchmarksPage, readmePage } from "../../bench/published/tables.ts";
 import { adaptersPage, clientPage } from "./api_pages.ts";
 import { clientCodes } from "./client_codes.ts";
@@ -23,7 +23,6 @@ import { ursulactlPage } from "./ursulactl_page.ts";
 export const PAGES: Readonly<Record<string, () => string>> = {
   "README.md": readmePage,
   "bench/README.md": benchmarksPage,
-  "bench/fan_out.svg": fanOutChart,
   "bench/latency.svg": latencyChart,
   "client/codes.ts": clientCodes,
   "docs/admin-api.md": adminApiPage,
