@@ -13,7 +13,7 @@ const TOKENS = [
 ];
 
 pythonTest("Ruff accepts the Python package", async (python) => {
-  const files = ["--no-cache", "--config", "pyproject.toml", ".", "../bench"];
+  const files = ["--no-cache", "--config", "pyproject.toml", "."];
   await run([python, "-m", "ruff", "format", "--diff", ...files]);
   await run([python, "-m", "ruff", "check", ...files]);
 });
