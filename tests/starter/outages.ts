@@ -154,7 +154,11 @@ export const OUTAGE_STORIES: Record<string, (user: Visit) => Promise<void>> = {
 
   async "why a login or a deletion fails while Ursula is down"(user) {
     const { page, stage, field, button, dialogs } = user;
-    await user.talk("One", "First.");
+    // An answer whose mark is lost with the server would be listed as unread.
+    const isMarked = page.waitForResponse((response) =>
+      response.ok() && response.request().postData()?.includes('"type":"read"') === true
+    );
+    await Promise.all([user.talk("One", "First."), isMarked]);
     await stage.killServer();
     try {
       await button("Delete").click();
