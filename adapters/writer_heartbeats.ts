@@ -32,16 +32,19 @@ export function withHeartbeats(
   const reader = texts.getReader();
   const beat = (): void =>
     void beats.append(HEARTBEAT, { signal: AbortSignal.timeout(BEAT_MS) }).catch(() => {});
-  return new ReadableStream({
-    start: (controller) => controller.enqueue(HEARTBEAT),
-    async pull(controller) {
-      const timer = setInterval(beat, BEAT_MS);
-      const { done, value } = await reader.read().finally(() => clearInterval(timer));
-      if (done) controller.close();
-      else controller.enqueue(value);
+  return new ReadableStream(
+    {
+      start: (controller) => controller.enqueue(HEARTBEAT),
+      async pull(controller) {
+        const timer = setInterval(beat, BEAT_MS);
+        const { done, value } = await reader.read().finally(() => clearInterval(timer));
+        if (done) controller.close();
+        else controller.enqueue(value);
+      },
+      cancel: (reason) => reader.cancel(reason),
     },
-    cancel: (reason) => reader.cancel(reason),
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
 }
 
 /** Marks an answer as failed, and closes it. */

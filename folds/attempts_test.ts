@@ -194,9 +194,11 @@ Deno.test("foldSome() throws if the machine has no memory", () => {
 
 Deno.test("foldSome() keeps reducers that are reusable", () => {
   const kept: string[] = [];
-  run("ab", { b: throws(new FoldError("trapped", "")) }, {
-    keep: (state) => kept.push(new TextDecoder().decode(state)),
-  });
+  run(
+    "ab",
+    { b: throws(new FoldError("trapped", "")) },
+    { keep: (state) => kept.push(new TextDecoder().decode(state)) },
+  );
   assert.deepEqual(kept, ["a"]);
 });
 

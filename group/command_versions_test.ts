@@ -112,11 +112,11 @@ Deno.test("awaitsOperator() is true when only an operator can begin what all mem
 
 Deno.test("prepare() refuses a command until the group may use its version", async () => {
   const refusal = { refused: "upgrade_unfinished" };
-  const rows = [[[6, 6, 6], 5, refusal], [[6, 5, 6], 6, refusal], [
-    [6, 6, 6],
-    6,
-    undefined,
-  ]] as const;
+  const rows = [
+    [[6, 6, 6], 5, refusal],
+    [[6, 5, 6], 6, refusal],
+    [[6, 6, 6], 6, undefined],
+  ] as const;
   for (const [supported, unasked, result] of rows) {
     const leader = new Leader();
     const versions = new CommandVersions(supporting(...supported), () => unasked);

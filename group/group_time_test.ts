@@ -93,10 +93,11 @@ Deno.test("GroupTime.date() doubts a clock for longer that no other agrees with"
     return time.date(clock.monotonicMs()) - clock.monotonicMs() - before;
   };
   for (
-    const [jumpMs, doubtMs] of [[60 * MINUTE, 5 * MINUTE], [DAY, DAY / 100], [
-      1_000 * DAY,
-      DAY,
-    ]] as const
+    const [jumpMs, doubtMs] of [
+      [60 * MINUTE, 5 * MINUTE],
+      [DAY, DAY / 100],
+      [1_000 * DAY, DAY],
+    ] as const
   ) {
     const known = follow();
     clock.wallOffsetMs += jumpMs;

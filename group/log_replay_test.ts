@@ -57,11 +57,10 @@ Deno.test("LogReplay.accept() applies what the RaftSnapshot doesn't have", async
   assert.equal(state.bucket("demo")?.phase, "open");
   await replay.accept({ ...command(5, BUCKET), term: 7 });
   const { index, terms, bytes, memberships } = replay;
-  assert.deepEqual({ index, terms, memberships }, {
-    index: 5,
-    terms: [{ index: 5, term: 7 }],
-    memberships: [{ index: 4, membership: TWO }],
-  });
+  assert.deepEqual(
+    { index, terms, memberships },
+    { index: 5, terms: [{ index: 5, term: 7 }], memberships: [{ index: 4, membership: TWO }] },
+  );
   assert.equal(bytes, 2 * entry.payload.end);
 });
 

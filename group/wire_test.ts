@@ -8,9 +8,10 @@ import { type RaftMessage, readMessage, splitBatch, WireWriter } from "./wire.ts
 
 const number = fc.oneof(fc.nat(300), fc.maxSafeNat());
 const members = fc.array(fc.string(), { maxLength: 3 });
-const membership = fc.record({ voters: members, outgoing: members, learners: members }, {
-  noNullPrototype: true,
-});
+const membership = fc.record(
+  { voters: members, outgoing: members, learners: members },
+  { noNullPrototype: true },
+);
 const terms = fc.array(fc.record({ index: number, term: number }, { noNullPrototype: true }), {
   maxLength: 3,
 });
@@ -62,10 +63,10 @@ const message = fc.oneof(
   messageOf("heartbeat", { round: number, sentMs: number, commit: number }),
   messageOf("heartbeat_response", { round: number, sentMs: number, full: fc.boolean() }),
   messageOf("snapshot", {
-    mark: fc.record({ index: number, term: number, membership, terms }, {
-      requiredKeys: ["index", "term", "membership"],
-      noNullPrototype: true,
-    }),
+    mark: fc.record(
+      { index: number, term: number, membership, terms },
+      { requiredKeys: ["index", "term", "membership"], noNullPrototype: true },
+    ),
   }),
   messageOf("membership_request", {}),
   messageOf("membership_response", {

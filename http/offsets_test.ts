@@ -172,10 +172,10 @@ Deno.test("an ETag from before a recovery doesn't match new data at the same pos
   const now = await ask("GET", PATH, undefined, { "if-none-match": oldTag });
   assert.equal(now.status, 200);
   const incarnation = now.headers.get("stream-incarnation");
-  assert.deepEqual([oldTag, now.headers.get("etag")], [
-    `"${incarnation}:0:11:u"`,
-    `"${incarnation}:0:${11 + G}:u"`,
-  ]);
+  assert.deepEqual(
+    [oldTag, now.headers.get("etag")],
+    [`"${incarnation}:0:11:u"`, `"${incarnation}:0:${11 + G}:u"`],
+  );
   for (const query of ["", "?offset=7", `?offset=${6 + G}`, "?max_bytes=5"]) {
     const [got, head] = [await ask("GET", PATH + query), await ask("HEAD", PATH + query)];
     assert.equal(head.headers.get("etag"), got.headers.get("etag"), query);
@@ -281,10 +281,10 @@ Deno.test("a snapshot can be published and found with offsets on both sides of t
     await bootstrap.text();
   }
   const trimmed = await ask("GET", `${PATH}?offset=7`);
-  assert.deepEqual([trimmed.status, ...shown(trimmed, "stream-earliest-offset")], [
-    410,
-    `${11 + G}`,
-  ]);
+  assert.deepEqual(
+    [trimmed.status, ...shown(trimmed, "stream-earliest-offset")],
+    [410, `${11 + G}`],
+  );
   assert.match(await trimmed.text(), new RegExp(`data before offset 0+${11 + G} is`));
   await close();
 });

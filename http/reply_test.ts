@@ -90,11 +90,10 @@ Deno.test("respondFailure() has a response for every reason without a result", (
     assert.equal(reply.headers["retry-after"], retryAfter);
   }
   const full = respondFailure({ unavailable: "overloaded", isDiskFull: true });
-  assert.deepEqual([full.status, codeOf(full), full.headers["retry-after"]], [
-    503,
-    "disk_full",
-    "1",
-  ]);
+  assert.deepEqual(
+    [full.status, codeOf(full), full.headers["retry-after"]],
+    [503, "disk_full", "1"],
+  );
   const unknown = respondFailure({ unavailable: "outcome_unknown" });
   assert.deepEqual([unknown.status, codeOf(unknown)], [424, "outcome_unknown"]);
   assert.equal(unknown.headers["retry-after"], undefined, "nobody shall append twice");

@@ -300,10 +300,10 @@ Deno.test("SystemClock.setTimer() allows longer delays than setTimeout()", async
   clock.close();
 });
 
-const randoms: [string, Random][] = [["systemRandom", systemRandom], [
-  "SimRandom",
-  new SimRandom(7),
-]];
+const randoms: [string, Random][] = [
+  ["systemRandom", systemRandom],
+  ["SimRandom", new SimRandom(7)],
+];
 for (const [name, random] of randoms) {
   Deno.test(`${name}: numbers are in [0, 1), and bytes() returns the requested length`, () => {
     for (let count = 0; count < 1_000; count++) {

@@ -43,11 +43,12 @@ Deno.test("the format of a ping never changes", () => {
 
 Deno.test("a ping says how full the memory is", () => {
   const ping = { wallMs: 1, draining: true, versionUsed: 1, reaches: [2] };
-  const rows = [[1e5, 0, 0], [7e9, 0.99, 31 / 32], [2 ** 42, 1.25, 1.25], [
-    1e6,
-    9,
-    63 / 32,
-  ]] as const;
+  const rows = [
+    [1e5, 0, 0],
+    [7e9, 0.99, 31 / 32],
+    [2 ** 42, 1.25, 1.25],
+    [1e6, 9, 63 / 32],
+  ] as const;
   for (const [bytesMax, usedPart, known] of rows) {
     const sent = encodePing({ ...ping, memory: { bytesMax, usedPart } });
     const { memory, ...rest } = decodePing(sent) ?? assert.fail();

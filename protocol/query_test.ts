@@ -15,32 +15,35 @@ Deno.test("parseQuery() reads all known parameters", () => {
   const search = "?offset=-1&live=sse&cursor=9&timeout_ms=5&max_bytes=6&incarnation=i&prefix=p" +
     "&after=a&limit=7&last=8&lastEventId=e&until=9&since=1m&snapshot_every=8&trim=true&input=a/b&awareness=w" +
     "&key=k&id=d&from=3&folder=f&deleted=1";
-  assert.deepEqual({ ...Object(parseQuery(search)) }, {
-    offset: "-1",
-    live: "sse",
-    cursor: "9",
-    timeoutMs: "5",
-    maxBytes: "6",
-    incarnation: "i",
-    offsetIncarnation: undefined,
-    token: undefined,
-    prefix: "p",
-    after: "a",
-    limit: "7",
-    last: "8",
-    lastEventId: "e",
-    until: "9",
-    since: "1m",
-    snapshotEvery: "8",
-    trim: "true",
-    input: "a/b",
-    awareness: "w",
-    key: "k",
-    id: "d",
-    from: "3",
-    folder: "f",
-    deleted: "1",
-  });
+  assert.deepEqual(
+    { ...Object(parseQuery(search)) },
+    {
+      offset: "-1",
+      live: "sse",
+      cursor: "9",
+      timeoutMs: "5",
+      maxBytes: "6",
+      incarnation: "i",
+      offsetIncarnation: undefined,
+      token: undefined,
+      prefix: "p",
+      after: "a",
+      limit: "7",
+      last: "8",
+      lastEventId: "e",
+      until: "9",
+      since: "1m",
+      snapshotEvery: "8",
+      trim: "true",
+      input: "a/b",
+      awareness: "w",
+      key: "k",
+      id: "d",
+      from: "3",
+      folder: "f",
+      deleted: "1",
+    },
+  );
 });
 
 Deno.test("parseQuery() ignores unknown and empty parameters", () => {

@@ -15,11 +15,12 @@ function hearSnapshot(a: Member, index: number, term: number): void {
 
 Deno.test("a RaftSnapshot only commits a follower's own entries if their terms match", () => {
   for (
-    const [index, term, installs] of [[3, 2, false], [4, 2, false], [3, 3, true], [
-      4,
-      3,
-      true,
-    ]] as const
+    const [index, term, installs] of [
+      [3, 2, false],
+      [4, 2, false],
+      [3, 3, true],
+      [4, 3, true],
+    ] as const
   ) {
     const a = new Member({ term: 2, log: [1, 1, 2, 2] });
     hearSnapshot(a, index, term);

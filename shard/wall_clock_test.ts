@@ -87,11 +87,12 @@ Deno.test("AgreedClock reports a wrong clock that only a leader of few nodes see
 
 Deno.test("AgreedClock.nowMs() lets a leader do without nodes that stay away", async () => {
   const away = [undefined, undefined];
-  const rows = [[1, away, true], [3, away, false], [3, [5, ...away], true], [
-    1,
-    [60_000, ...away],
-    false,
-  ]] as const;
+  const rows = [
+    [1, away, true],
+    [3, away, false],
+    [3, [5, ...away], true],
+    [1, [60_000, ...away], false],
+  ] as const;
   for (const [voters, offsets, isTrusted] of rows) {
     const { clock, wall } = givenAgreed(...offsets);
     assert.equal(wall.nowMs(voters), undefined, "they may be about to connect");

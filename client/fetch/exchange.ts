@@ -94,15 +94,18 @@ export class Exchange {
       return createResponse(null, init);
     }
     const chunks = this.#all.proxy.read(this.#known, this.#stopped.signal);
-    const body = new ReadableStream<Uint8Array>({
-      pull: async (controller) => {
-        const { done, value } = await chunks.next().catch((reason) => this.fail(reason));
-        if (!done) return controller.enqueue(value);
-        this.end();
-        controller.close();
+    const body = new ReadableStream<Uint8Array>(
+      {
+        pull: async (controller) => {
+          const { done, value } = await chunks.next().catch((reason) => this.fail(reason));
+          if (!done) return controller.enqueue(value);
+          this.end();
+          controller.close();
+        },
+        cancel: () => this.#stop(),
       },
-      cancel: () => this.#stop(),
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
     return createResponse(body, init);
   }
 

@@ -265,12 +265,10 @@ Deno.test("a worker that stops lets its handlers finish, for graceMs", async () 
     const ends = acks.filter(({ done }) => done).map((
       { wake_id, acks, next, failed },
     ) => [wake_id, (acks as unknown[]).length, next, failed]);
-    assert.deepEqual(ends, [["b", 1, undefined, undefined], [
-      "a",
-      Number(isDone),
-      undefined,
-      undefined,
-    ]]);
+    assert.deepEqual(ends, [
+      ["b", 1, undefined, undefined],
+      ["a", Number(isDone), undefined, undefined],
+    ]);
     // The timer of the first handler.
     assert.equal(time.pending, Number(!isDone));
   }

@@ -239,7 +239,7 @@ function recordsOf(copies: readonly Transfer[], from: string, to: string): Trans
   return copies.filter((one) =>
     isInPrefix(one.from, from) &&
     new Renaming(new StreamSelection(`/${one.from}`), new StreamSelection(`/${one.to}`)).targetOf(
-        from,
-      ) === to
+      from,
+    ) === to
   );
 }

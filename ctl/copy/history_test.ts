@@ -53,11 +53,13 @@ Deno.test("a record proves exactly the streams up to its position in their group
   const forward = given("p", "s", { s: [STANDBY] }).history;
   const back = given("s", "p", { s: [STANDBY] }).history;
   for (
-    const [group, index, had] of [[0, 5, true], [0, 6, false], [1, 10, true], [1, 11, false], [
-      2,
-      1,
-      false,
-    ]] as const
+    const [group, index, had] of [
+      [0, 5, true],
+      [0, 6, false],
+      [1, 10, true],
+      [1, 11, false],
+      [2, 1, false],
+    ] as const
   ) {
     assert.equal(forward.targetHad("p", NAMES, created(group, index)), had);
     assert.equal(back.sourceHad("s", NAMES, created(group, index)), had);
@@ -126,11 +128,10 @@ Deno.test("clusters swap roles by turns, whatever their clocks say", async () =>
     const mode = given(from, to, records).history.modeFor(true);
     return mode.is === "failback" ? mode.swapsRoles : mode.is;
   };
-  assert.deepEqual([swaps("x", "y"), swaps("p", "s"), swaps("s", "p")], [
-    "migration",
-    "standby",
-    true,
-  ]);
+  assert.deepEqual(
+    [swaps("x", "y"), swaps("p", "s"), swaps("s", "p")],
+    ["migration", "standby", true],
+  );
   const { history, stored } = given("s", "p", records);
   await history.store(false);
   records.p = stored.map((one) => ({ ...one, updated_ms: 1 }));

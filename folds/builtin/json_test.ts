@@ -212,10 +212,10 @@ Deno.test("with numeric keys, folds by key take a number as its exact text", () 
   for (const Fold of [LatestByKey, TotalsByKey]) {
     const open = (state = "") => new Fold(bytes(state), { numericKeys: true });
     const [state, skipped] = folded(open(), ...messages);
-    assert.deepEqual([Object.keys(JSON.parse(state)).sort(), skipped], [
-      keys.slice(0, 5).sort(),
-      2,
-    ]);
+    assert.deepEqual(
+      [Object.keys(JSON.parse(state)).sort(), skipped],
+      [keys.slice(0, 5).sort(), 2],
+    );
     assert.ok(!folded(open(state), `{"key":1.0,"value":null}`)[0].includes(`"1.0"`));
     assert.equal(folded(new Fold(bytes("")), ...messages)[1], keys.length - 1);
   }

@@ -255,10 +255,12 @@ Deno.test("claims can only limit the permissions of an issuer's tokens", async (
   const gate = withKeys([ours], { scopes_claim: "scope", buckets_claim: "buckets" });
   const rows: [JWTPayload, string, string[], string[]][] = [
     [{ scope: "read admin openid", buckets: ["*"] }, "login: read", ["team-a"], ["other"]],
-    [{ scope: ["write"], buckets: "team-b other" }, "login: write", ["team-b"], [
-      "team-a",
-      "other",
-    ]],
+    [
+      { scope: ["write"], buckets: "team-b other" },
+      "login: write",
+      ["team-b"],
+      ["team-a", "other"],
+    ],
     [{ scope: 7, buckets: { a: 1 } }, "login: ", [], ["team-a", "*", ""]],
     [{}, "login: ", [], ["team-a"]],
   ];

@@ -97,10 +97,10 @@ Deno.test("missingPermission() needs a scope, the bucket in every list, and a pe
 
 Deno.test("without read_only_forks, a fork needs permission to delete its source", () => {
   const missing = (permissions: string[], readOnlyForks?: boolean, isForked = true) =>
-    missingPermission({ ...token("read", ["*"], { "demo/a": permissions }), readOnlyForks }, {
-      ...READ,
-      isForked,
-    });
+    missingPermission(
+      { ...token("read", ["*"], { "demo/a": permissions }), readOnlyForks },
+      { ...READ, isForked },
+    );
   assert.match(missing(["read"], false) ?? "", /lacks the permission delete for the source/);
   assert.equal(missing(["read", "delete"], false), undefined);
   assert.equal(missing(["read"]), undefined);

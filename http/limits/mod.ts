@@ -326,9 +326,11 @@ export class Limiter {
     const decide = (hasRoom: boolean) => {
       if (hasRoom && isConnection) usage.retain();
       if (hasRoom) goOn();
-      else {exchange.reply(
+      else {
+        exchange.reply(
           this.#refuse(usage, isConnection ? "connections" : "bucket_bytes", 0, area),
-        );}
+        );
+      }
     };
     if (hasRoom instanceof Promise) hasRoom.then(decide).catch((reason) => exchange.fail(reason));
     else decide(hasRoom);

@@ -40,10 +40,13 @@ Deno.test("each user has a limit of subscriptions, with all their tokens", async
   const refused = await node.given.clock.until(
     (await userOf(node, "kim", { jti: "2" })).begin("d"),
   );
-  assert.deepEqual([refused.status, (await refused.json()).error], [409, {
-    code: "subscription_limit",
-    message: "this user has reached its quota of subscriptions, 3: delete one",
-  }]);
+  assert.deepEqual(
+    [refused.status, (await refused.json()).error],
+    [409, {
+      code: "subscription_limit",
+      message: "this user has reached its quota of subscriptions, 3: delete one",
+    }],
+  );
   assert.equal(await kim.put("a"), 200, "one that exists can be confirmed");
   assert.equal(await sam.put("d"), 201);
   await kim.delete("a");

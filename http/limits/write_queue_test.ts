@@ -114,10 +114,10 @@ Deno.test("all kinds of writes wait, and keep the order of their stream", async 
   const statuses = (await node.clock.until(Promise.all(responses))).map(({ status }) => status);
   assert.deepEqual(statuses, [201, 204, 200, 200, 204, 204]);
   assert.equal((await node.read()).replace(large, "L"), "aLbcdef");
-  assert.deepEqual([node.runtime.admission.inFlight, node.plane.context.bodies.budget.bytes], [
-    0,
-    0,
-  ]);
+  assert.deepEqual(
+    [node.runtime.admission.inFlight, node.plane.context.bodies.budget.bytes],
+    [0, 0],
+  );
 });
 
 Deno.test("a write doesn't overtake waiting ones when there is room again", async () => {

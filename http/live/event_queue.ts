@@ -56,16 +56,19 @@ export class EventQueue implements DirectWriter, BodySource {
     this.#context = context;
     this.#key = key;
     this.#onCancel = onCancel;
-    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
-      start: (controller) => {
-        this.#controller = controller;
+    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>(
+      {
+        start: (controller) => {
+          this.#controller = controller;
+        },
+        cancel: () => {
+          this.#isCancelled = true;
+          this.#release();
+          this.#onCancel?.();
+        },
       },
-      cancel: () => {
-        this.#isCancelled = true;
-        this.#release();
-        this.#onCancel?.();
-      },
-    }, { highWaterMark: 0, size: sizeOf });
+      { highWaterMark: 0, size: sizeOf },
+    );
     directWriters.set(this.body, this);
   }
 

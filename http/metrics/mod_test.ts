@@ -212,9 +212,7 @@ Deno.test("a node's metrics include its cold storage and the part of each group"
   const bare = await givenPlane();
   assert.equal((await (await bare.ask("GET", "/__ursula/metrics")).json()).cold, null);
   await bare.close();
-  const { ask, close } = await givenPlane({}, {
-    cold: coldSetupOf(),
-  });
+  const { ask, close } = await givenPlane({}, { cold: coldSetupOf() });
   await ask("PUT", "/v1/stream/a", "abc");
   const { cold, raft_groups } = await (await ask("GET", "/__ursula/metrics")).json();
   assert.deepEqual([cold.objects, cold.backlog_bytes, cold.failures], [0, 3, 0]);

@@ -106,9 +106,11 @@ Deno.test("a node's metrics contain its limits, their current values and refusal
 Deno.test("a node stays ready while its cold store fails", async () => {
   const store = new GivenStore(true);
   store.fails = () => "unavailable";
-  const { ask, clock, close } = await givenPlane({}, {
-    cold: { ...SHARED_STORE, flushIntervalMs: 20, flushMinHotBytes: 1 },
-  }, store);
+  const { ask, clock, close } = await givenPlane(
+    {},
+    { cold: { ...SHARED_STORE, flushIntervalMs: 20, flushMinHotBytes: 1 } },
+    store,
+  );
   await ask("PUT", "/v1/stream/a", "abc");
   await clock.run(5_000);
   const { cold } = await (await ask("GET", "/__ursula/metrics")).json();
@@ -126,10 +128,10 @@ Deno.test("readiness() mentions a disk that is almost full, and ends when it is 
     return readiness({ ...facts(group), shards: [shardWith(disk)] });
   };
   const low = withDisk({ low: true, full: false });
-  assert.deepEqual([low.status, /^ok; the disk is almost full/.test(String(low.body))], [
-    200,
-    true,
-  ]);
+  assert.deepEqual(
+    [low.status, /^ok; the disk is almost full/.test(String(low.body))],
+    [200, true],
+  );
   const full = withDisk({ low: true, full: true });
   assert.deepEqual([full.status, /disk of this node is full/.test(String(full.body))], [503, true]);
   const alone = { ...facts({}), groups: [groupFacts({ voters: ["1.a"] })] };

@@ -63,12 +63,15 @@ Deno.test("parseItems() only returns what HTTP could carry, after any damage", a
       return bytes;
     });
   const anyValue = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.string({ unit: anyCharacter }));
-  const odd = fc.record({
-    path: fc.oneof(fc.constant("/a/b"), anyValue),
-    method: fc.oneof(fc.constant("PUT"), anyValue),
-    length: fc.oneof(fc.constant(0), anyValue),
-    headers: fc.dictionary(fc.constantFrom("stream-seq", "if-match", "__proto__"), anyValue),
-  }, { requiredKeys: ["path"] }).map((head) => bytesOf(JSON.stringify([head])));
+  const odd = fc.record(
+    {
+      path: fc.oneof(fc.constant("/a/b"), anyValue),
+      method: fc.oneof(fc.constant("PUT"), anyValue),
+      length: fc.oneof(fc.constant(0), anyValue),
+      headers: fc.dictionary(fc.constantFrom("stream-seq", "if-match", "__proto__"), anyValue),
+    },
+    { requiredKeys: ["path"] },
+  ).map((head) => bytesOf(JSON.stringify([head])));
   for (const seed of SEEDS) {
     await fc.assert(
       fc.property(fc.oneof(damaged, odd), (bytes) => {

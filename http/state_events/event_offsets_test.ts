@@ -40,9 +40,10 @@ Deno.test("EventOffsets leaves other messages as they are", () => {
 
 Deno.test("EventOffsets gives each event its end, however a message is cut", async () => {
   const value = fc.jsonValue({ stringUnit: fc.constantFrom(...'"\\{}[],:é😀a') });
-  const headers = fc.record({ offset: value, operation: fc.string(), other: value }, {
-    requiredKeys: ["operation"],
-  });
+  const headers = fc.record(
+    { offset: value, operation: fc.string(), other: value },
+    { requiredKeys: ["operation"] },
+  );
   const events = fc.array(fc.record({ key: value, headers, value }), { maxLength: 5 });
   await fc.assert(fc.property(events, fc.integer({ min: 1, max: 40 }), (events, partBytes) => {
     const inParts = new EventOffsets(7, String), parts: number[] = [];

@@ -99,10 +99,10 @@ for (const isShared of [true, false]) {
     for (const name of ["secret", "shared"]) await node.publish(name, "new");
     await clock.run(130_000);
     assert.doesNotMatch(await node.stored(), /secret state/);
-    assert.deepEqual([await node.read("fork"), await node.read("kept")], [
-      "shared state",
-      "kept state",
-    ]);
+    assert.deepEqual(
+      [await node.read("fork"), await node.read("kept")],
+      ["shared state", "kept state"],
+    );
   });
 
   Deno.test(`snapshots leave appends half of the memory while ${kind} is down`, async () => {

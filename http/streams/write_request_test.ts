@@ -37,11 +37,10 @@ Deno.test("parseProducer() needs all three headers, and accepts ids up to the li
     const wrong of [["a"], ["a", "0"], ["a", undefined, "0"], ["", "0", "0"], ["a", "-1", "0"]]
   ) assert.equal(parse(...wrong), "invalid_producer", `${wrong}`);
   const seq = (streamSeq: string) => parseProducer({ ...NO_FIELDS, streamSeq }, limits);
-  assert.deepEqual([seq("four"), seq("fives"), seq("")], [
-    undefined,
-    "header_too_long",
-    "invalid_stream_seq",
-  ]);
+  assert.deepEqual(
+    [seq("four"), seq("fives"), seq("")],
+    [undefined, "header_too_long", "invalid_stream_seq"],
+  );
 });
 
 Deno.test("parseAppend() only ignores the type of a request that closes the stream", () => {

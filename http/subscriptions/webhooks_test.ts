@@ -44,11 +44,10 @@ Deno.test("a failing event delays its stream alone, and is given up after `max_a
   const [{ stream, attempts, error }] = letters as Record<string, unknown>[] as [
     Record<string, unknown>,
   ];
-  assert.deepEqual({ stream, attempts, error }, {
-    stream: "chats/0",
-    attempts: 3,
-    error: "the receiver responded with status 500",
-  });
+  assert.deepEqual(
+    { stream, attempts, error },
+    { stream: "chats/0", attempts: 3, error: "the receiver responded with status 500" },
+  );
   await given.end();
 });
 

@@ -25,17 +25,20 @@ function given(options: Partial<BodyBudgetOptions> = {}, clock = new SimClock())
   const upload = async (length: number, sending: Sending = {}): Promise<string> => {
     const { isChunked, stopsAt = Infinity, signal, sharesWindow, inBlocks } = sending;
     let sent = 0;
-    const body = new ReadableStream<Uint8Array>({
-      async pull(controller) {
-        await (sent < stopsAt ? pause(clock, 1) : new Promise(() => {}));
-        seen.peakBytes = Math.max(seen.peakBytes, budget.bytes);
-        if (sent === length) return controller.close();
-        const piece = PIECE.subarray(0, length - sent);
-        sent += piece.length;
-        seen.sentBytes += piece.length;
-        controller.enqueue(piece);
+    const body = new ReadableStream<Uint8Array>(
+      {
+        async pull(controller) {
+          await (sent < stopsAt ? pause(clock, 1) : new Promise(() => {}));
+          seen.peakBytes = Math.max(seen.peakBytes, budget.bytes);
+          if (sent === length) return controller.close();
+          const piece = PIECE.subarray(0, length - sent);
+          sent += piece.length;
+          seen.sentBytes += piece.length;
+          controller.enqueue(piece);
+        },
       },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
     const headers = new Headers(isChunked ? {} : { "content-length": `${length}` });
     const request = new Request("http://node/", { method: "POST", body, headers, signal });
     Object.assign(request, { sharesWindow });

@@ -74,21 +74,24 @@ function abortable(body: ReadableStream<Uint8Array>, request: Request): Readable
   let abort: () => void;
   const release = (): void => request.signal.removeEventListener("abort", abort);
   reader.closed.then(release, release);
-  return new ReadableStream({
-    start(controller) {
-      abort = () => {
-        controller.error(request.signal.reason);
-        reader.cancel().catch(() => {});
-      };
-      if (request.signal.aborted) abort();
-      else request.signal.addEventListener("abort", abort);
+  return new ReadableStream(
+    {
+      start(controller) {
+        abort = () => {
+          controller.error(request.signal.reason);
+          reader.cancel().catch(() => {});
+        };
+        if (request.signal.aborted) abort();
+        else request.signal.addEventListener("abort", abort);
+      },
+      async pull(controller) {
+        const { done, value } = await reader.read();
+        if (done) controller.close();
+        // The caller may modify its bytes, and these can be the server's own memory.
+        else controller.enqueue(new Uint8Array(value));
+      },
+      cancel: (reason) => reader.cancel(reason),
     },
-    async pull(controller) {
-      const { done, value } = await reader.read();
-      if (done) controller.close();
-      // The caller may modify its bytes, and these can be the server's own memory.
-      else controller.enqueue(new Uint8Array(value));
-    },
-    cancel: (reason) => reader.cancel(reason),
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
 }

@@ -107,18 +107,21 @@ export class NodejsRequest implements HttpRequest {
         (reason) => end(() => controller.error(reason)),
       );
     };
-    return new ReadableStream({
-      pull: (controller) => {
-        if (!isStarted) start(controller);
-        message.resume();
+    return new ReadableStream(
+      {
+        pull: (controller) => {
+          if (!isStarted) start(controller);
+          message.resume();
+        },
+        cancel: () => {
+          // Discard the rest of the body. Destroying `message` instead would end the connection
+          // before the response is sent.
+          isOver = true;
+          message.resume();
+        },
       },
-      cancel: () => {
-        // Discard the rest of the body. Destroying `message` instead would end the connection
-        // before the response is sent.
-        isOver = true;
-        message.resume();
-      },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   /** Calls `done` when the body is complete, or `fail` if it breaks off. */

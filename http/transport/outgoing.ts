@@ -403,13 +403,16 @@ class OutgoingBody implements BodySource {
     this.#stalled = stalled;
     this.#onEnd = onEnd;
     // Don't generate anything before the client asks for it.
-    this.stream = new ReadableStream({
-      start: (controller) => {
-        this.#controller = controller;
+    this.stream = new ReadableStream(
+      {
+        start: (controller) => {
+          this.#controller = controller;
+        },
+        pull: () => this.#pull(),
+        cancel: () => this.#onEnd(),
       },
-      pull: () => this.#pull(),
-      cancel: () => this.#onEnd(),
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   isBlocked(): boolean {

@@ -50,8 +50,8 @@ Deno.test(
 Deno.test("canSharePort() is false without --unstable-net", async () => {
   const program = `
     const { canSharePort } = await import(${
-    JSON.stringify(new URL("../../io/socket.ts", import.meta.url))
-  });
+      JSON.stringify(new URL("../../io/socket.ts", import.meta.url))
+    });
     console.log(canSharePort());`;
   const { stdout } = await new Deno.Command(Deno.execPath(), {
     args: ["eval", "--no-config", "--no-lock", program],
@@ -103,8 +103,8 @@ Deno.test("renew() uses the new certificate, with or without a shared port", asy
   const keys = await Promise.all(authorities.map((authority) => certify(authority)));
   const program = `
     const { canSharePort } = await import(${
-    JSON.stringify(new URL("../../io/socket.ts", import.meta.url))
-  });
+      JSON.stringify(new URL("../../io/socket.ts", import.meta.url))
+    });
     const { listen } = await import(${JSON.stringify(new URL("./serve.ts", import.meta.url))});
     const keys = ${JSON.stringify(keys)};
     const authorities = ${JSON.stringify(authorities.map(({ pem }) => pem))};

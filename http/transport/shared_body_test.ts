@@ -38,11 +38,10 @@ Deno.test("response() uses other headers if they differ", async () => {
 
 Deno.test("noteRequest() is only true for the first client if others are expected", () => {
   const body = new SharedBody(BYTES);
-  assert.deepEqual([body.noteRequest(), body.noteRequest(), body.noteRequest()], [
-    false,
-    true,
-    true,
-  ]);
+  assert.deepEqual(
+    [body.noteRequest(), body.noteRequest(), body.noteRequest()],
+    [false, true, true],
+  );
   assert.equal(new SharedBody(BYTES, true).noteRequest(), true);
 });
 

@@ -228,11 +228,10 @@ Deno.test("coldStoreOf() is the same where objects lie in the same place, and te
   const bucket = { coldBackend: "s3", coldS3Bucket: "prod", coldS3Region: "r" } as const;
   const of = (input: ConfigInput) => coldStoreOf(configOf(input));
   assert.equal(of({ coldBackend: "none" }), "none");
-  assert.deepEqual([of({}), of({ coldRoot: "/srv/cold" }), of({ raftMemory: true })], [
-    "own",
-    "own",
-    "own",
-  ]);
+  assert.deepEqual(
+    [of({}), of({ coldRoot: "/srv/cold" }), of({ raftMemory: true })],
+    ["own", "own", "own"],
+  );
   const shared = of({ ...bucket, coldRoot: "a/b" });
   assert.match(shared, /^shared-[0-9a-f]{16}$/);
   assert.equal(of({ ...bucket, coldRoot: "a/b/", coldS3Endpoint: "http://10.0.0.9:9000" }), shared);

@@ -138,9 +138,10 @@ Deno.test("resolveConfig() reads peers from flags, environment and config file a
   assert.deepEqual(ids(await resolve({ ...id, "raft-peer": PEERS.join(",") })), [1, 2, 3]);
   assert.deepEqual(ids(await resolve(id, {}, { URSULA_RAFT_PEER: PEERS.join(" ") })), [1, 2, 3]);
   const file = JSON.stringify({ raft_peer: PEERS, raft_node_id: 3 });
-  const both = await resolve({ config: "u.json", "raft-peer": "3=http://a:1,4=http://b:1" }, {
-    "u.json": file,
-  });
+  const both = await resolve(
+    { config: "u.json", "raft-peer": "3=http://a:1,4=http://b:1" },
+    { "u.json": file },
+  );
   assert.deepEqual(ids(both), [3, 4], "a stronger layer replaces the list");
 });
 

@@ -43,9 +43,10 @@ Deno.test("coldOf() sets both sizes of a flush where they are not given", () => 
 });
 
 Deno.test("resolveConfig() says where a size of a flush came from", async () => {
-  const given = await resolve({ URSULA_COLD_FLUSH_BYTES: "1MiB" }, {
-    "cold-flush-max-bytes": "2MiB",
-  });
+  const given = await resolve(
+    { URSULA_COLD_FLUSH_BYTES: "1MiB" },
+    { "cold-flush-max-bytes": "2MiB" },
+  );
   assert.equal(given.config.coldFlushMinHotBytes, 1 << 20);
   assert.equal(given.origins.coldFlushMinHotBytes, "URSULA_COLD_FLUSH_BYTES");
   assert.equal(given.origins.coldFlushMaxBytes, "--cold-flush-max-bytes");
@@ -54,17 +55,20 @@ Deno.test("resolveConfig() says where a size of a flush came from", async () => 
 });
 
 Deno.test("resolveConfig() reads the variables of a bucket", async () => {
-  const { config, warnings } = await resolve({
-    URSULA_COLD_BACKEND: "s3",
-    URSULA_COLD_ROOT: "prod",
-    URSULA_COLD_S3_BUCKET: "objects",
-    URSULA_COLD_S3_REGION: "eu-central-1",
-    URSULA_COLD_S3_ENDPOINT: "http://127.0.0.1:9000",
-    URSULA_COLD_S3_ACCESS_KEY_ID: "who",
-    URSULA_COLD_S3_SECRET_ACCESS_KEY: "hush",
-    URSULA_COLD_S3_SESSION_TOKEN: "now",
-    URSULA_COLD_FLUSH_INTERVAL_MS: "250",
-  }, {});
+  const { config, warnings } = await resolve(
+    {
+      URSULA_COLD_BACKEND: "s3",
+      URSULA_COLD_ROOT: "prod",
+      URSULA_COLD_S3_BUCKET: "objects",
+      URSULA_COLD_S3_REGION: "eu-central-1",
+      URSULA_COLD_S3_ENDPOINT: "http://127.0.0.1:9000",
+      URSULA_COLD_S3_ACCESS_KEY_ID: "who",
+      URSULA_COLD_S3_SECRET_ACCESS_KEY: "hush",
+      URSULA_COLD_S3_SESSION_TOKEN: "now",
+      URSULA_COLD_FLUSH_INTERVAL_MS: "250",
+    },
+    {},
+  );
   assert.deepEqual(warnings, []);
   assert.deepEqual(
     [config.coldS3Region, config.coldS3Endpoint, config.coldS3AccessKeyId],

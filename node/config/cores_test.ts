@@ -10,11 +10,12 @@ Deno.test("a node with enough memory uses all cores, without a notice", () => {
 });
 
 Deno.test("a node uses one core per 512 MiB of its container or of --max-memory", () => {
-  const rows = [[256, 1, "256 MiB"], [1_023, 1, "1023 MiB"], [1_024, 2, "1.0 GiB"], [
-    2_048,
-    4,
-    "2.0 GiB",
-  ]] as const;
+  const rows = [
+    [256, 1, "256 MiB"],
+    [1_023, 1, "1023 MiB"],
+    [1_024, 2, "1.0 GiB"],
+    [2_048, 4, "2.0 GiB"],
+  ] as const;
   for (const [limit, cores, size] of rows) {
     const container = { ...HOST, memoryBytes: limit * MiB };
     const configs = [

@@ -36,9 +36,8 @@ export function refuseMistypedVariables(
     if (value === undefined) continue;
     const spelled = name.toUpperCase();
     if (value !== "" && !KNOWN.has(name) && !SERVICE_LINK.test(value)) {
-      const [meant] = unset.find(([flag, edits]) =>
-        editDistance(spelled, envName(flag)) <= edits
-      ) ?? [];
+      const [meant] =
+        unset.find(([flag, edits]) => editDistance(spelled, envName(flag)) <= edits) ?? [];
       if (meant !== undefined) {
         throw new ConfigError(
           `unknown variable ${name}; rename it to ${envName(meant)}, or unset it`,

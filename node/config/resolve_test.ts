@@ -181,10 +181,11 @@ Deno.test("resolveConfig() refuses options for automatic backups without S3", as
   for (const [flag, value] of [["backup-interval", "5m"], ["backup-retention", "14d"]] as const) {
     const given = { [flag]: value },
       refusal = new RegExp(`--${flag} .*--cold-backend s3; remove it`);
-    const withoutS3: Layers["flags"][] = [{}, { "raft-memory": "on" }, {
-      ...join,
-      "cold-backend": "fs",
-    }];
+    const withoutS3: Layers["flags"][] = [
+      {},
+      { "raft-memory": "on" },
+      { ...join, "cold-backend": "fs" },
+    ];
     for (const more of withoutS3) {
       await assert.rejects(resolve({ flags: { ...given, ...more } }), refusal);
     }

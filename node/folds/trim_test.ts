@@ -67,10 +67,13 @@ async function givenTrimmed(stateBytesMax = Infinity) {
     append: (...texts: string[]) => run(...texts.map((text) => appendOf(KEY, text))),
     /** A worker gets the stream, and processes it up to an offset. */
     work: (offset: number) =>
-      run({ type: "offer_streams", ...SUBSCRIPTION, generation: ++generation, limit: 1 }, {
-        type: "ack",
-        ...{ ...SUBSCRIPTION, generation, end: { as: "done" }, acks: [{ key: KEY, offset }] },
-      }),
+      run(
+        { type: "offer_streams", ...SUBSCRIPTION, generation: ++generation, limit: 1 },
+        {
+          type: "ack",
+          ...{ ...SUBSCRIPTION, generation, end: { as: "done" }, acks: [{ key: KEY, offset }] },
+        },
+      ),
     async giveUp(from: number, to: number) {
       const claim = { ...SUBSCRIPTION, generation: ++generation }, { incarnation } = stream();
       await run(

@@ -21,15 +21,18 @@ class Nodes {
     nodeId: number,
     { secret = "hush", shared = false, host = nodeId } = {},
   ): Promise<{ nodeData: NodeData; node: ClusterMember; formed: Promise<void> }> {
-    const config = configFromInput({
-      nodeId,
-      raftPeers: PEERS,
-      listen: `${SimNetwork.hostname(host)}:4437`,
-      clusterSecret: secret,
-      raftInitMembership: true,
-      dataDir: "/data",
-      cores: 1,
-    }, { cores: 1 });
+    const config = configFromInput(
+      {
+        nodeId,
+        raftPeers: PEERS,
+        listen: `${SimNetwork.hostname(host)}:4437`,
+        clusterSecret: secret,
+        raftInitMembership: true,
+        dataDir: "/data",
+        cores: 1,
+      },
+      { cores: 1 },
+    );
     const disk = this.disks[host - 1] ?? assert.fail();
     const { clock, random } = this;
     const io = { clock, random, disk, network: this.network.of(host) };

@@ -97,14 +97,17 @@ class World {
     this.nodes = [1, 2, 3].map((nodeId) =>
       new SimMember(
         this,
-        configFromInput({
-          nodeId,
-          raftPeers: mode.peers?.[nodeId - 1] ?? PEERS,
-          raftInitMembership: (mode.flags ?? [1, 2, 3]).includes(nodeId),
-          raftMemory: mode.memory ?? false,
-          dataDir: "/data",
-          cores: 1,
-        }, { cores: 1 }),
+        configFromInput(
+          {
+            nodeId,
+            raftPeers: mode.peers?.[nodeId - 1] ?? PEERS,
+            raftInitMembership: (mode.flags ?? [1, 2, 3]).includes(nodeId),
+            raftMemory: mode.memory ?? false,
+            dataDir: "/data",
+            cores: 1,
+          },
+          { cores: 1 },
+        ),
       )
     );
   }

@@ -18,12 +18,15 @@ const CONFIG: NodeDataConfig = {
 };
 
 /** Node 1 of three. */
-const CLUSTER: Partial<NodeDataConfig> = configFromInput({
-  nodeId: 1,
-  raftPeers: ["1=http://a:1", "2=http://b:1", "3=http://c:1"],
-  dataDir: "/data",
-  cores: 8,
-}, { cores: 8 });
+const CLUSTER: Partial<NodeDataConfig> = configFromInput(
+  {
+    nodeId: 1,
+    raftPeers: ["1=http://a:1", "2=http://b:1", "3=http://c:1"],
+    dataDir: "/data",
+    cores: 8,
+  },
+  { cores: 8 },
+);
 const FORMED = { id: "f0f0f0f0f0f0f0f0", unconfirmed: ["2.b"] };
 
 function machine() {

@@ -139,11 +139,11 @@ Deno.test("AppendRetries sends nothing again if the stream was deleted since the
 Deno.test("AppendRetries only refuses a producer that was fenced before its request arrived", async () => {
   const stale: CommandResult = { refused: "producer_epoch_stale" };
   for (
-    const [epoch, msSinceChange, result] of [[2, 5_000, stale], [2, 500, UNKNOWN], [
-      1,
-      5_000,
-      UNKNOWN,
-    ]] as const
+    const [epoch, msSinceChange, result] of [
+      [2, 5_000, stale],
+      [2, 500, UNKNOWN],
+      [1, 5_000, UNKNOWN],
+    ] as const
   ) {
     const { clock, append, settle, results } = await givenPending({
       incarnation: "first",
@@ -195,10 +195,12 @@ Deno.test("AppendRetries reports a gap that no earlier request will fill", async
 Deno.test("AppendRetries briefly waits for the start of an epoch, unless a recovery has lost it", async () => {
   const start = { refused: "producer_epoch_start" } as const,
     lost = { ...start, recovered: true } as const;
-  const rows = [[[start, OK], OK], [[UNKNOWN, start, OK], OK], [[start], start], [
-    [lost, OK],
-    lost,
-  ]] as const;
+  const rows = [
+    [[start, OK], OK],
+    [[UNKNOWN, start, OK], OK],
+    [[start], start],
+    [[lost, OK], lost],
+  ] as const;
   for (const [results, expected] of rows) {
     const { clock, append } = given(results);
     assert.deepEqual(await clock.until(append(1), 4_000), expected);

@@ -23,11 +23,14 @@ Deno.test("readToken() returns what writeToken() wrote", async () => {
     subscription: fc.string({ unit: "grapheme" }),
     incarnation: fc.string(),
     generation: fc.maxSafeNat(),
-    lease: fc.record({
-      wakeId: fc.string(),
-      group: fc.nat(),
-      turn: fc.record({ number: fc.nat(), untilMs: fc.maxSafeNat() }, { noNullPrototype: true }),
-    }, { requiredKeys: ["wakeId", "group"], noNullPrototype: true }),
+    lease: fc.record(
+      {
+        wakeId: fc.string(),
+        group: fc.nat(),
+        turn: fc.record({ number: fc.nat(), untilMs: fc.maxSafeNat() }, { noNullPrototype: true }),
+      },
+      { requiredKeys: ["wakeId", "group"], noNullPrototype: true },
+    ),
   }, {
     requiredKeys: ["purpose", "subscription", "incarnation", "generation"],
     noNullPrototype: true,

@@ -176,11 +176,11 @@ Deno.test("healthOf() quotes the hosts in its commands", () => {
 });
 
 Deno.test("healthOf() suggests neither ssh nor systemctl for nodes on loopback", () => {
-  const [down, emptied, lost] = [{ 1: "a", 3: "c" }, { ...THREE, 2: "x" }, {
-    1: "x",
-    2: "y",
-    3: "c",
-  }];
+  const [down, emptied, lost] = [
+    { 1: "a", 3: "c" },
+    { ...THREE, 2: "x" },
+    { 1: "x", 2: "y", 3: "c" },
+  ];
   for (const stores of [{}, down, emptied, lost]) {
     const cluster = given(stores);
     assert.match(healthOf(cluster).commands.join(), /ssh 10.*systemctl/);
@@ -589,9 +589,12 @@ function pair(second: "up" | "down" | "empty" | "empty, of an unknown store id")
 Deno.test("healthOf() names a node without a vote that is down or empty", () => {
   assert.equal(healthOf(pair("up")).code, "ok");
   const down = healthOf(pair("down"));
-  assert.deepEqual([down.code, down.commands], ["node_down", [
-    "ssh 10.0.0.2 systemctl restart ursula",
-  ]]);
+  assert.deepEqual(
+    [down.code, down.commands],
+    ["node_down", [
+      "ssh 10.0.0.2 systemctl restart ursula",
+    ]],
+  );
   for (const second of ["empty", "empty, of an unknown store id"] as const) {
     const { code, commands } = healthOf(pair(second));
     assert.equal(code, "data_lost");

@@ -142,13 +142,10 @@ Deno.test("restore() replaces the log, which isn't durable yet", () => {
   log.committed = 2;
   log.restore({ index: 9, term: 3, membership });
   assert.equal(log.installing, true);
-  assert.deepEqual([log.first, log.last, log.lastTerm, log.committed, log.stable], [
-    10,
-    9,
-    3,
-    9,
-    2,
-  ]);
+  assert.deepEqual(
+    [log.first, log.last, log.lastTerm, log.committed, log.stable],
+    [10, 9, 3, 9, 2],
+  );
   log.append(command(10, 3));
   assert.equal(log.last, 10);
 });

@@ -21,20 +21,20 @@ Deno.test("a savepoint lasts while it is renewed, and a renewal doesn't bring it
   assert.ok(savepoints.get(group, "a", 0));
   await clock.run(2);
   savepoints.change(group, "a", "renew");
-  assert.deepEqual([savepoints.get(group, "a", 0), group.state.cursorSets.savepoints.size], [
-    undefined,
-    0,
-  ]);
+  assert.deepEqual(
+    [savepoints.get(group, "a", 0), group.state.cursorSets.savepoints.size],
+    [undefined, 0],
+  );
 });
 
 Deno.test("a savepoint is of no use if it began too late, or belongs to a replaced state", () => {
   const { replica, group, savepoints } = given();
   replica.state.index = 7;
   savepoints.change(group, "a", "begin");
-  assert.deepEqual([savepoints.get(group, "a", 7)?.index, savepoints.get(group, "a", 6)], [
-    7,
-    undefined,
-  ]);
+  assert.deepEqual(
+    [savepoints.get(group, "a", 7)?.index, savepoints.get(group, "a", 6)],
+    [7, undefined],
+  );
   replica.state = newState();
   assert.equal(savepoints.get(group, "a", 7), undefined);
 });

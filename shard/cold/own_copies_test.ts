@@ -405,11 +405,11 @@ Deno.test("handle() refuses what is malformed or beyond any object, before it do
   ];
   for (const request of beyond) assert.equal((await result(encodeRequest(request))).length, 0);
   assert.deepEqual(gets, [100]);
-  const absent = [{ ...part, number: 99 }, { ...part, term: 99 }, {
-    ...part,
-    length: 2 ** 50,
-    offset: 2 ** 49,
-  }];
+  const absent = [
+    { ...part, number: 99 },
+    { ...part, term: 99 },
+    { ...part, length: 2 ** 50, offset: 2 ** 49 },
+  ];
   for (const request of absent) assert.equal((await result(encodeRequest(request))).length, 0);
   // No node can make this one store an object that is too large, or that has the number of another
   // one.

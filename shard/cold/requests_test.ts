@@ -15,10 +15,10 @@ Deno.test("decodeRequest() reverses encodeRequest(), in a fixed form", () => {
     assert.deepEqual(decodeRequest(bytes), request);
     assert.equal(groupOfRequest(bytes), request.group);
   }
-  assert.deepEqual([...encodeRequest({ ask: "whole", group: 258, index: 3 })], [
-    ...[2, 0, 0, 1, 2],
-    ...[0, 0, 0, 0, 0, 0, 0, 3],
-  ]);
+  assert.deepEqual(
+    [...encodeRequest({ ask: "whole", group: 258, index: 3 })],
+    [...[2, 0, 0, 1, 2], ...[0, 0, 0, 0, 0, 0, 0, 3]],
+  );
 });
 
 Deno.test("decodeRequest() takes nothing shorter, longer or of another kind", () => {

@@ -192,11 +192,10 @@ Deno.test("a shard on a full disk refuses what adds bytes, and takes the rest", 
   assert.ok("plan" in result);
   assert.ok("ok" in await clock.until(shard.submit(0, { type: "delete", key: "demo/a" })));
   const { low, refused, freeBytes } = shard.report().disk;
-  assert.deepEqual([low, refused, freeBytes !== undefined && freeBytes <= 100 * MIB], [
-    true,
-    2,
-    true,
-  ]);
+  assert.deepEqual(
+    [low, refused, freeBytes !== undefined && freeBytes <= 100 * MIB],
+    [true, 2, true],
+  );
   disk.setCapacity(Infinity);
   await clock.run(2_000);
   assert.ok("ok" in await clock.until(shard.submit(0, createOf("demo/b"))));

@@ -39,9 +39,9 @@ Deno.test("UsageLedger forgets the connections of a silent shard, and those of a
   time.ms += 2_000;
   assert.equal(report("two", { connections: 1 }).elsewhere, 5);
   time.ms += 2_000;
-  assert.deepEqual([report("two", {}).isFirst, report("two", { connections: 1 }).elsewhere], [
-    false,
-    0,
-  ]);
+  assert.deepEqual(
+    [report("two", {}).isFirst, report("two", { connections: 1 }).elsewhere],
+    [false, 0],
+  );
   assert.deepEqual([report("one", {}, 2).elsewhere, report("two", {}, 2).isFirst], [0, true]);
 });

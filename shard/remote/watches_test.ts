@@ -165,12 +165,10 @@ Deno.test("a watch that was lost begins again, and tells what is new", async () 
   await clock.run(100);
   assert.deepEqual([state.watches, events.length], [2, 1]);
   const [{ from, to, slices, ended } = assert.fail()] = events;
-  assert.deepEqual({ from, to, slices, ended }, {
-    from: tail,
-    to: tail + 7,
-    slices: undefined,
-    ended: false,
-  });
+  assert.deepEqual(
+    { from, to, slices, ended },
+    { from: tail, to: tail + 7, slices: undefined, ended: false },
+  );
   close();
 });
 

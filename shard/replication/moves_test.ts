@@ -357,10 +357,10 @@ Deno.test("step() only moves a group to a node with memory for it, unless it lac
   const wanted = [leader, staying, 4];
   setUsed(31 / 32);
   await moving.keepTrying(wanted);
-  assert.deepEqual([moving.learners, moving.obstacle?.reason], [
-    [],
-    "node 4 has too little memory",
-  ]);
+  assert.deepEqual(
+    [moving.learners, moving.obstacle?.reason],
+    [[], "node 4 has too little memory"],
+  );
   assert.equal(moving.obstacle?.fullNode, 4);
   moving.shards.cut = (from, to) => from === leaving || to === leaving;
   setUsed(5 / 4);

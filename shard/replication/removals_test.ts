@@ -144,7 +144,7 @@ async function givenTwoCopies(where?: "in memory") {
   /** Asks for the leader as the only voter, with these learners. Returns whether that is accepted. */
   const keep = (...nodes: number[]) =>
     group.changeMembership({ voters: [member], learners: nodes.map((node) => `${node}.a`) }) ===
-      undefined;
+    undefined;
   await shards.submit({ type: "resize", voters: 1, copies: 2 });
   return { shards, old, next, keep };
 }

@@ -153,38 +153,47 @@ const QUESTIONS: { readonly [Q in LeaderQuestion]: readonly [FieldsOf<Q>, Result
   ],
   buckets: [{ page: { prefix: "d", after: "", limit: 2 } }, [VIEW, { ...VIEW, intent: undefined }]],
   bucket: [{ bucket: "demo" }, { view: VIEW }],
-  errands: [{}, {
-    intents: [VIEW],
-    reservations: [{ key: "demo/a", target: 1, token: 2, deadlineMs: 3, linked: false }],
-    unlinks: [{ key: "demo/a", home: 1, token: 2 }],
-  }],
+  errands: [
+    {},
+    {
+      intents: [VIEW],
+      reservations: [{ key: "demo/a", target: 1, token: 2, deadlineMs: 3, linked: false }],
+      unlinks: [{ key: "demo/a", home: 1, token: 2 }],
+    },
+  ],
   link: [{ key: "demo/a" }, { link: { home: 1, token: 2 } }],
   time: [{}, { nowMs: 1e12 }],
   object: [{}, { number: 7, term: 3 }],
-  state: [{ key: "demo/a", incarnation: "f.0.1", wantsState: true, touch: false }, {
-    facts: FACTS[0],
-    folded: {
-      settings: FOLD,
-      version: 3,
-      origin: 0,
-      isBucket: false,
-      position: 5,
-      isWhole: true,
-      failure: { position: 5, reason: "timeout", detail: "" },
-      state: Uint8Array.of(0, 1, 255),
+  state: [
+    { key: "demo/a", incarnation: "f.0.1", wantsState: true, touch: false },
+    {
+      facts: FACTS[0],
+      folded: {
+        settings: FOLD,
+        version: 3,
+        origin: 0,
+        isBucket: false,
+        position: 5,
+        isWhole: true,
+        failure: { position: 5, reason: "timeout", detail: "" },
+        state: Uint8Array.of(0, 1, 255),
+      },
     },
-  }],
-  folds: [{ limit: 10 }, {
-    buckets: [{ bucket: "demo", settings: FOLD }],
-    streams: [{
-      key: "demo/a",
-      settings: FOLD,
-      isBucket: true,
-      lag: 5,
-      isDue: false,
-      failure: { offset: 2 ** 41, reason: "trapped", detail: "unreachable" },
-    }],
-  }],
+  ],
+  folds: [
+    { limit: 10 },
+    {
+      buckets: [{ bucket: "demo", settings: FOLD }],
+      streams: [{
+        key: "demo/a",
+        settings: FOLD,
+        isBucket: true,
+        lag: 5,
+        isDue: false,
+        failure: { offset: 2 ** 41, reason: "trapped", detail: "unreachable" },
+      }],
+    },
+  ],
 };
 
 /** Each question to group 5 and its result, as in released versions. */

@@ -12,10 +12,10 @@ Deno.test("a store knows the formations of each cluster, whatever characters its
   assert.deepEqual((await formationsOf(store, "main")).sort(), ["f1", "f2"]);
   assert.deepEqual(await formationsOf(store, "../main/ä"), ["f3"]);
   assert.deepEqual(await formationsOf(store, "mai"), []);
-  assert.deepEqual([await markedFor(store, "f3"), await markedFor(store, "f4")], [
-    "../main/ä",
-    undefined,
-  ]);
+  assert.deepEqual(
+    [await markedFor(store, "f3"), await markedFor(store, "f4")],
+    ["../main/ä", undefined],
+  );
 });
 
 Deno.test("a cluster whose folder was removed has no data any more", async () => {
@@ -50,8 +50,8 @@ Deno.test("hasObjectsOf() only counts objects, not marks or backups", async () =
   await store.put("f1/backups/a.json", 0, []);
   assert.equal(await hasObjectsOf(store, "f1"), false);
   await store.put("f1/0/000000000001-1.object", 0, []);
-  assert.deepEqual([await hasObjectsOf(store, "f1"), await hasObjectsOf(store, "f")], [
-    true,
-    false,
-  ]);
+  assert.deepEqual(
+    [await hasObjectsOf(store, "f1"), await hasObjectsOf(store, "f")],
+    [true, false],
+  );
 });

@@ -198,11 +198,10 @@ Deno.test("S3 store puts the bucket in the host name if the server needs that", 
 });
 
 Deno.test("S3 store finds out why a HEAD request was rejected, which has no body", async () => {
-  const rows = [["InvalidAccessKeyId", 403, /does not know the access key/], [
-    "ExpiredToken",
-    400,
-    /token has expired/,
-  ]] as const;
+  const rows = [
+    ["InvalidAccessKeyId", 403, /does not know the access key/],
+    ["ExpiredToken", 400, /token has expired/],
+  ] as const;
   for (const [code, status, words] of rows) {
     await withAnswers(() => refusal(status, code), async (store) => {
       assert.match((await failsWith("denied", store.stat(KEY))).message, words);

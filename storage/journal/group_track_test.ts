@@ -50,12 +50,10 @@ Deno.test("mark() discards a matching log if it should be replaced", () => {
   group.segmentLast = 3;
   group.segmentBytes = 120;
   assert.equal(group.mark(2, 2, true), true);
-  assert.deepEqual([group.last, group.lastTerm, group.segmentLast, group.segmentBytes], [
-    2,
-    2,
-    0,
-    0,
-  ]);
+  assert.deepEqual(
+    [group.last, group.lastTerm, group.segmentLast, group.segmentBytes],
+    [2, 2, 0, 0],
+  );
   assert.deepEqual([2, 3].map((index) => group.termAt(index)), [2, undefined]);
   group.append(3, 2);
   assert.deepEqual([2, 3].map((index) => group.termAt(index)), [2, 2]);

@@ -26,10 +26,10 @@ function given(rows = "put demo/a") {
 
 Deno.test("begin_copy lets a stream begin at a position, once, also after an export", async () => {
   const { script, begin } = given();
-  assert.deepEqual([begin({ base: SNAPSHOT }), begin({ base: SNAPSHOT })], [
-    "published",
-    "published",
-  ]);
+  assert.deepEqual(
+    [begin({ base: SNAPSHOT }), begin({ base: SNAPSHOT })],
+    ["published", "published"],
+  );
   assert.equal(begin({ progress: "2" }), "offset_mismatch");
   for (const text of ["", "abc"]) {
     if (text !== "") script.apply(appendOf("demo/a", text));

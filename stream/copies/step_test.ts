@@ -186,18 +186,19 @@ Deno.test("listings, workers, deliveries and the change log don't see a draft", 
   resume();
   script.apply({ type: "resume", beside: "" });
   script.run("list demo -> b\nfind demo/a -> refused stream_not_found");
-  assert.deepEqual([offer(), state.waiting.scheduled.size, state.bucket("demo")?.listed], [
-    "",
-    0,
-    1,
-  ]);
-  assert.deepEqual([state.changes.streams.after(0, ""), state.changes.copies.after(0, "")], [[
-    "demo/b",
-  ], []]);
+  assert.deepEqual(
+    [offer(), state.waiting.scheduled.size, state.bucket("demo")?.listed],
+    ["", 0, 1],
+  );
+  assert.deepEqual(
+    [state.changes.streams.after(0, ""), state.changes.copies.after(0, "")],
+    [["demo/b"], []],
+  );
   step(DRAFT, { publish: {} });
-  assert.deepEqual([state.changes.streams.after(0, ""), state.changes.copies.after(0, "")], [[
-    "demo/b",
-  ], [KEY]]);
+  assert.deepEqual(
+    [state.changes.streams.after(0, ""), state.changes.copies.after(0, "")],
+    [["demo/b"], [KEY]],
+  );
 });
 
 Deno.test("a draft ends with its bucket or after its last step, even with scheduled messages", () => {
@@ -426,11 +427,10 @@ Deno.test("an extension is refused once somebody has written to its copy, or clo
 });
 
 Deno.test("an extension renews the TTL of its copy, and ends with a delete or a failover", () => {
-  const ends: Command[] = [{ type: "delete", key: KEY }, {
-    type: "resume_copies",
-    prefix: "demo/",
-    subscriptions: [],
-  }];
+  const ends: Command[] = [
+    { type: "delete", key: KEY },
+    { type: "resume_copies", prefix: "demo/", subscriptions: [] },
+  ];
   for (const end of ends) {
     const { script, state, step, resume } = given("use 17");
     step(DRAFT, { publish: { ttl: 5 } }, "ab");
@@ -498,11 +498,10 @@ Deno.test("a step only counts as a write if it has messages or rows", () => {
     step(DRAFT, more, messages);
     return stream(DRAFT).lastWriteAtMs === script.stampMs;
   };
-  assert.deepEqual([isWrite({}, "a"), isWrite({ inputs: [] }), isWrite({ scheduled: [MESSAGE] })], [
-    true,
-    false,
-    true,
-  ]);
+  assert.deepEqual(
+    [isWrite({}, "a"), isWrite({ inputs: [] }), isWrite({ scheduled: [MESSAGE] })],
+    [true, false, true],
+  );
 });
 
 Deno.test("a step gives workers none of the messages that earlier steps have copied", () => {

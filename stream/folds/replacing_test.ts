@@ -223,10 +223,12 @@ Deno.test("new bindings take numeric keys, and old ones once they are replaced",
       assert.equal(brief(change(log, SETTINGS, consent)), "the same");
     }
 
-    const asked = [SETTINGS, TOTALS, { ...SETTINGS, numericKeys: false }, {
-      ...SETTINGS,
-      fold: "yjs",
-    }];
+    const asked = [
+      SETTINGS,
+      TOTALS,
+      { ...SETTINGS, numericKeys: false },
+      { ...SETTINGS, fold: "yjs" },
+    ];
     const found = asked.map((settings) => {
       const log = newLog();
       change(log, settings, {});

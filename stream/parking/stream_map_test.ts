@@ -37,11 +37,10 @@ Deno.test("a stream that is changed or deleted while its table is written isn't 
   assert.deepEqual([state.stateHash(), state.streams.parked], [hash, 3]);
   await park(state);
   await park(state);
-  assert.deepEqual([state.stateHash(), state.streams.parked, state.streams.tombstones.size], [
-    hash,
-    5,
-    0,
-  ]);
+  assert.deepEqual(
+    [state.stateHash(), state.streams.parked, state.streams.tombstones.size],
+    [hash, 5, 0],
+  );
 });
 
 for (const version of [16, 17]) {
@@ -65,11 +64,10 @@ for (const version of [16, 17]) {
       script.apply({ type: "backfill", ...ALL, mark: cursorSet.past.mark });
     }
     await park(state);
-    assert.deepEqual([cursorSet.open, cursorSet.cursors.size, state.streams.parked], [
-      901,
-      901,
-      899,
-    ]);
+    assert.deepEqual(
+      [cursorSet.open, cursorSet.cursors.size, state.streams.parked],
+      [901, 901, 899],
+    );
     assert.ok(cursorSet.cursors.values().every(({ position }) => position === 0));
   });
 }
@@ -108,10 +106,8 @@ Deno.test("without room, streams that their bucket's fold would keep resident ar
     [...scan.load({ nowMs, dateMs: nowMs, dateOf: (ms) => ms }, mayGrow)].flat().filter((
       { bucket },
     ) => bucket.id === "demo").length;
-  assert.deepEqual([
-    load(1_000, false),
-    load(200_000, false),
-    load(300_000, false),
-    load(400_000, true),
-  ], [0, 2, 1, 3]);
+  assert.deepEqual(
+    [load(1_000, false), load(200_000, false), load(300_000, false), load(400_000, true)],
+    [0, 2, 1, 3],
+  );
 });

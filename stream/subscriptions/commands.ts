@@ -103,37 +103,41 @@ export const loss = { messages: uint, atMs: uint, key };
 /** The commands for subscriptions. They are part of `COMMANDS`. */
 export const SUBSCRIPTION_COMMANDS = {
   /** In the home group: creates a subscription, or confirms that it exists as requested. */
-  subscribe: command(20, {
-    id: subscription,
-    /** Digest of the client's settings. */
-    digest: text,
-    delivery: oneOf(...DELIVERY_KINDS),
-    pattern: optional(text),
-    /** The URL to call, if the delivery is a webhook. */
-    url: optional(text),
-    /** The stream to which the server appends an event to notify workers that there is new work. */
-    wakeStream: optional(key),
-    leaseMs: uint,
-    description: optional(text),
-    /** URL of this server for callbacks. */
-    origin: text,
-    /** Name of the token that created the subscription. Ignored before command version 5. */
-    creator: optional(text),
-    /** Settings for concurrent workers. Needs command version 6. */
-    parallel: optional(record(parallel)),
-    /**
-     * If set, the subscription also gets existing messages that were appended at or after this
-     * group time (0 for all of them). Needs command version 6.
-     */
-    past: optional(uint),
-    /** Set by a restore or a copy, see `copies/subscriptions.ts`. Needs command version 16. */
-    copy: optional(record({ of: text, generation: uint, demotes: optional(flag) })),
-    /**
-     * The version of a copied subscription that hasn't been released yet. If set, the command
-     * replaces that subscription's settings. Needs command version 16.
-     */
-    adopts: optional(uint),
-  }, { links: rest(key) }),
+  subscribe: command(
+    20,
+    {
+      id: subscription,
+      /** Digest of the client's settings. */
+      digest: text,
+      delivery: oneOf(...DELIVERY_KINDS),
+      pattern: optional(text),
+      /** The URL to call, if the delivery is a webhook. */
+      url: optional(text),
+      /** The stream to which the server appends an event to notify workers that there is new work. */
+      wakeStream: optional(key),
+      leaseMs: uint,
+      description: optional(text),
+      /** URL of this server for callbacks. */
+      origin: text,
+      /** Name of the token that created the subscription. Ignored before command version 5. */
+      creator: optional(text),
+      /** Settings for concurrent workers. Needs command version 6. */
+      parallel: optional(record(parallel)),
+      /**
+       * If set, the subscription also gets existing messages that were appended at or after this
+       * group time (0 for all of them). Needs command version 6.
+       */
+      past: optional(uint),
+      /** Set by a restore or a copy, see `copies/subscriptions.ts`. Needs command version 16. */
+      copy: optional(record({ of: text, generation: uint, demotes: optional(flag) })),
+      /**
+       * The version of a copied subscription that hasn't been released yet. If set, the command
+       * replaces that subscription's settings. Needs command version 16.
+       */
+      adopts: optional(uint),
+    },
+    { links: rest(key) },
+  ),
 
   /** In the home group: adds or removes streams by name. */
   relink: command(
@@ -273,24 +277,28 @@ export const SUBSCRIPTION_COMMANDS = {
   }),
 
   /** In the streams' groups: applies a change to the streams of a subscription. */
-  relink_cursors: command(39, {
-    id: subscription,
-    version: uint,
-    /**
-     * The previous revision. Before command version 6, a group that is at a different revision
-     * rejects the command.
-     */
-    since: uint,
-    revision: uint,
-    /**
-     * The subscription's home group, for groups that don't know the subscription yet. Absent if the
-     * subscription has a pattern, because all groups know it then.
-     */
-    home: optional(uint),
-    wakeStream: optional(key),
-    parallel: optional(record(parallel)),
-    past: optional(uint),
-  }, { links: rest(record(linkChange)) }),
+  relink_cursors: command(
+    39,
+    {
+      id: subscription,
+      version: uint,
+      /**
+       * The previous revision. Before command version 6, a group that is at a different revision
+       * rejects the command.
+       */
+      since: uint,
+      revision: uint,
+      /**
+       * The subscription's home group, for groups that don't know the subscription yet. Absent if the
+       * subscription has a pattern, because all groups know it then.
+       */
+      home: optional(uint),
+      wakeStream: optional(key),
+      parallel: optional(record(parallel)),
+      past: optional(uint),
+    },
+    { links: rest(record(linkChange)) },
+  ),
 
   /** In the streams' groups: makes streams available again whose pause after a failure is over. */
   end_pauses: command(41, { id: subscription, version: uint }),
@@ -326,20 +334,26 @@ export const SUBSCRIPTION_COMMANDS = {
   backfill: command(46, { id: subscription, version: uint, mark: uint }),
 
   /** In the streams' groups: queues events for another attempt. Uses offsets, not positions. */
-  retry: command(47, { id: subscription, version: uint }, {
-    events: rest(record({ key, incarnation: text, from: uint, until: uint })),
-  }),
+  retry: command(
+    47,
+    { id: subscription, version: uint },
+    { events: rest(record({ key, incarnation: text, from: uint, until: uint })) },
+  ),
 
   /**
    * In the streams' groups: retries, replays or discards dead letters. `forget` is for letters that
    * have been deleted. Supersedes the `retry` command.
    */
-  change_letters: command(53, {
-    id: subscription,
-    version: uint,
-    action: oneOf("retry", "replay", "discard", "forget"),
-    place: record(letterPlace),
-  }, { events: rest(record(letterEvent)) }),
+  change_letters: command(
+    53,
+    {
+      id: subscription,
+      version: uint,
+      action: oneOf("retry", "replay", "discard", "forget"),
+      place: record(letterPlace),
+    },
+    { events: rest(record(letterEvent)) },
+  ),
 
   /**
    * Tells the home group how many messages `group` has deleted so far before a worker had processed

@@ -222,10 +222,10 @@ Deno.test("a subscription doesn't get events of an earlier one with the same id"
     links: [],
   };
   pair.streams.run({ type: "open_cursors", ...cursorSet });
-  assert.deepEqual([state.cursorSets.unreported.size, [...state.cursorSets.waiting()].length], [
-    0,
-    0,
-  ]);
+  assert.deepEqual(
+    [state.cursorSets.unreported.size, [...state.cursorSets.waiting()].length],
+    [0, 0],
+  );
 });
 
 /** Gives the streams with new events to a generation, and returns their keys. */

@@ -298,10 +298,10 @@ const HOME: Maker[] = [
     type: "subscribe",
     id: one(...IDS),
     digest: "d",
-    ...one({ delivery: "webhook", url: "https://example.com/" }, {
-      delivery: "pull-wake",
-      wakeStream: "demo/wake",
-    }),
+    ...one(
+      { delivery: "webhook", url: "https://example.com/" },
+      { delivery: "pull-wake", wakeStream: "demo/wake" },
+    ),
     pattern: one(undefined, "**"),
     leaseMs: one(100, 30_000),
     description: one(undefined, "text"),

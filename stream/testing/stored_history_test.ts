@@ -448,11 +448,10 @@ const COPIES: Step[] = [
       offset: 90,
     };
     return stepOf(state, MAILS_DRAFT, {
-      lineage: [{ incarnation: "s.0.1", shift: 0, to: 3 }, {
-        incarnation: "t.0.1",
-        shift: 5,
-        to: 11,
-      }],
+      lineage: [
+        { incarnation: "s.0.1", shift: 0, to: 3 },
+        { incarnation: "t.0.1", shift: 5, to: 11 },
+      ],
       seq: "s2",
       producers: [producer],
       inputs: [{ input: "work/b", position: "9~s.0.3" }],

@@ -118,11 +118,11 @@ Deno.test("a slow token names the author of a question, whoever came before", as
 
 Deno.test("an offline question that may be anybody's waits for retry() after a reload", async () => {
   const first: Token = () => "first";
-  const cases = [[undefined, KIM, "held"], [first, () => "second", "held"], [
-    first,
-    first,
-    "sent",
-  ]] as const;
+  const cases = [
+    [undefined, KIM, "held"],
+    [first, () => "second", "held"],
+    [first, first, "sent"],
+  ] as const;
   for (const [last, next, fate] of cases) {
     await using tab = new Tab();
     if (last) await tab.openAs(last, { stream: "chats/other" });

@@ -203,10 +203,10 @@ Deno.test("bodies that don't fit into one check are taken over one by one", asyn
   await chat.deploy(limit);
   chat.endAnswer();
   await chat.app.shows(ALL_ANSWERED, page);
-  assert.deepEqual([chat.calls, errors], [
-    [["B", { text, id: "B" }], ["C", { text, id: "C" }]],
-    [],
-  ]);
+  assert.deepEqual(
+    [chat.calls, errors],
+    [[["B", { text, id: "B" }], ["C", { text, id: "C" }]], []],
+  );
 });
 
 Deno.test("a question whose body is gone is orphaned alone, until regenerate()", async () => {

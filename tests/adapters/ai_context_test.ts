@@ -68,14 +68,17 @@ async function queue(page: ChatSession, text: string): Promise<void> {
 
 function lazyStream<T>(note: Note, items: readonly T[]): ReadableStream<T> {
   const left = [...items];
-  return new ReadableStream({
-    pull(controller): void {
-      note("read");
-      const item = left.shift();
-      if (item === undefined) controller.close();
-      else controller.enqueue(item);
+  return new ReadableStream(
+    {
+      pull(controller): void {
+        note("read");
+        const item = left.shift();
+        if (item === undefined) controller.close();
+        else controller.enqueue(item);
+      },
     },
-  }, { highWaterMark: 0 });
+    { highWaterMark: 0 },
+  );
 }
 
 const ANSWERS: Record<string, (note: Note) => Answer> = {

@@ -97,11 +97,14 @@ Deno.test("an answer isn't called stopped while the stop is on its way", async (
   page.sendMessage({ text: "Hi" });
   page.stop();
   await chat.pass(6_000);
-  assert.deepEqual([...page.view.endings.values()], [{
-    reason: "stopped",
-    text: "Stopping…",
-    isPending: true,
-  }]);
+  assert.deepEqual(
+    [...page.view.endings.values()],
+    [{
+      reason: "stopped",
+      text: "Stopping…",
+      isPending: true,
+    }],
+  );
 });
 
 Deno.test("a `headers` function that hangs is called again", async () => {

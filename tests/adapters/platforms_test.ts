@@ -53,12 +53,10 @@ Deno.test("a chat and a feed work with the signals of React Native and older Saf
   await chat.pass(10);
   await chat.store(0);
   const { messages, pending, error, isReconnecting } = page.view;
-  assert.deepEqual([messages.length, pending.size, error, isReconnecting], [
-    1,
-    0,
-    undefined,
-    false,
-  ]);
+  assert.deepEqual(
+    [messages.length, pending.size, error, isReconnecting],
+    [1, 0, undefined, false],
+  );
   const feed = await viewOf(chat, chat.client().stream("chats/one"));
   assert.deepEqual([feed.status, feed.messages.length], ["live", 1]);
 });

@@ -78,11 +78,10 @@ Deno.test("an event that always fails is given up, and its stream goes on", asyn
   );
   const { incarnation } = await bad.info() ?? {};
   const { stream: name, offset, end_offset, attempts, error } = letter ?? {};
-  assert.deepEqual({ name, attempts, error }, {
-    name: "poison/a",
-    attempts: 2,
-    error: "Error: can't read this",
-  });
+  assert.deepEqual(
+    { name, attempts, error },
+    { name: "poison/a", attempts: 2, error: "Error: can't read this" },
+  );
   assert.equal(letter?.incarnation, incarnation);
   const found = bad.open({ from: `${offset}`, live: false, maxBytes: 1 }).batches();
   const { value } = await found.next();

@@ -78,9 +78,8 @@ simCtlTest("commands work with a cluster", { groups: GROUPS }, async (cluster, _
   const purged = await ctlJson<Replicas<"first_index">>(["purge", ...at, "--group", "3"]);
   assert.deepEqual(purged.replicas.map(({ node_id }) => node_id), [1, 2, 3]);
   for (const { node_id, first_index } of purged.replicas) {
-    const { index = NaN } = taken.replicas.find((replica) =>
-      replica.node_id === node_id && replica.group === 3
-    ) ?? {};
+    const { index = NaN } =
+      taken.replicas.find((replica) => replica.node_id === node_id && replica.group === 3) ?? {};
     assert.ok(first_index > index, `${first_index} on node ${node_id}, after ${index}`);
   }
 

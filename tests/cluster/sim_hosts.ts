@@ -85,12 +85,17 @@ export class SimHost implements Host {
   constructor(machine: number, world: SimNodeWorld, memory: boolean) {
     this.#world = world;
     this.#memory = memory;
-    this.node = new SimNode(machine, PLAN, { ...world, random: world.random.fork() }, {
-      onGroup: () => {},
-      onUp: () => {},
-      onLine: (_, level, line) => level === "debug" || this.#say(`${level} ${line}`),
-      onFatal: (_, reason) => this.#fail(reason),
-    });
+    this.node = new SimNode(
+      machine,
+      PLAN,
+      { ...world, random: world.random.fork() },
+      {
+        onGroup: () => {},
+        onUp: () => {},
+        onLine: (_, level, line) => level === "debug" || this.#say(`${level} ${line}`),
+        onFatal: (_, reason) => this.#fail(reason),
+      },
+    );
     const { hostname } = this.node;
     this.address = { hostname, port: CLIENT_PORT };
     this.admin = { hostname, port: ADMIN_PORT };

@@ -57,10 +57,9 @@ Deno.test("npm installs the same versions of the server's packages, from any reg
   const { packages } = JSON.parse(text);
   for (const [name, specifier] of Object.entries(imports)) {
     assert.equal(`npm:${name}@${dependencies[name]}`, specifier);
-    const [, version] = Object.entries(specifiers).find(([key]) =>
-      key.startsWith(`npm:${name}@`)
-    ) ??
-      [];
+    const [, version] =
+      Object.entries(specifiers).find(([key]) => key.startsWith(`npm:${name}@`)) ??
+        [];
     assert.equal(packages[`node_modules/${name}`].version, version, name);
   }
   assert.equal(Object.keys(dependencies).length, Object.keys(imports).length);

@@ -175,12 +175,10 @@ for (
         assert.ok(most < RESIDENT_BYTES_MAX, `${Math.round(most / MIB)} MiB`);
       };
       await sendAll(server, [["PUT", "/jobs"]]);
-      await sendAll(server, [["PUT", "/jobs/wakes", JSON_TYPE], [
-        "PUT",
-        "/jobs/own",
-        TEXT,
-        "kept",
-      ]]);
+      await sendAll(server, [
+        ["PUT", "/jobs/wakes", JSON_TYPE],
+        ["PUT", "/jobs/own", TEXT, "kept"],
+      ]);
       await sendAll(server, before);
 
       let count = 0, refusal: string | undefined;

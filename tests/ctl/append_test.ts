@@ -179,14 +179,17 @@ Deno.test("after Ctrl-C, a pipe stores the writer's cleanup, and doesn't close",
 Deno.test("after Ctrl-C, the input of one message is read on, but isn't stored", async () => {
   for (const ends of [true, false]) {
     let interrupt = () => {}, pulls = 0;
-    const stdin = new ReadableStream<Uint8Array>({
-      async pull(to) {
-        await pause(1);
-        if (++pulls === 1 || pulls === 20 && !ends) interrupt();
-        if (pulls < 20) to.enqueue(Buffer.from("line\n"));
-        else if (ends) to.close();
+    const stdin = new ReadableStream<Uint8Array>(
+      {
+        async pull(to) {
+          await pause(1);
+          if (++pulls === 1 || pulls === 20 && !ends) interrupt();
+          if (pulls < 20) to.enqueue(Buffer.from("line\n"));
+          else if (ends) to.close();
+        },
       },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
     const line = ["append", "/pipes/partial", "--close", ...TEXT, "--url", server().url];
     const { code, stderr } = await ctl(line, { stdin, onStart: (stop) => interrupt = stop });
     assert.deepEqual([code, pulls], [130, 20]);

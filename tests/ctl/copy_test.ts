@@ -110,11 +110,10 @@ Deno.test("copy overwrites nothing unasked, and wakes no workers unasked", async
   assert.equal(first.code, 1);
   assert.match(first.stdout, /^\/jobs\/taken: another stream has this name$/m);
   assert.match(first.stderr, /2 streams not copied; .*--overwrite would delete .* in every/);
-  assert.deepEqual([
-    await textAt(to, "/jobs/taken"),
-    await textAt(to, "/jobs/free"),
-    await waiting(),
-  ], ["[7]", "[1]", 0]);
+  assert.deepEqual(
+    [await textAt(to, "/jobs/taken"), await textAt(to, "/jobs/free"), await waiting()],
+    ["[7]", "[1]", 0],
+  );
 
   await must(to, "POST", "/jobs/used", JSON_TYPE, "8");
   assert.equal(await waiting(), 1);
@@ -148,7 +147,7 @@ Deno.test("copy --follow mirrors changes, and takes neither silence nor an empty
   await must(to, "PUT", "/v1/stream/live/own", JSON_TYPE, "9");
   const isMirrored = async (name: string) =>
     JSON.stringify(await viewOf(to, `/live/${name}`).catch(() => {})) ===
-      JSON.stringify(await viewOf(from, `/live/${name}`));
+    JSON.stringify(await viewOf(from, `/live/${name}`));
   const mirrored = async (...names: string[]) => {
     for (const name of names) await eventually(() => isMirrored(name), `${name} is mirrored`);
   };
@@ -190,10 +189,10 @@ Deno.test("copy --follow mirrors changes, and takes neither silence nor an empty
   assert.match(stdout, /the target has everything/);
   assert.match(stderr, /used: it stays although the source has deleted it/);
   assert.ok(await isMirrored("new"));
-  assert.deepEqual([await textAt(to, "/live/own"), await textAt(to, "/live/used")], [
-    "[9]",
-    "[1,8]",
-  ]);
+  assert.deepEqual(
+    [await textAt(to, "/live/own"), await textAt(to, "/live/used")],
+    ["[9]", "[1,8]"],
+  );
 });
 
 Deno.test("copy --follow writes nothing once it has said that you can switch", async () => {
@@ -217,11 +216,10 @@ Deno.test("copy --follow writes nothing once it has said that you can switch", a
     },
   });
   assert.match(stdout, /ends: it was not compared.*\n.*grows: the source has got more messages/);
-  assert.deepEqual([code, await textAt(to, "/live/ends"), await textAt(to, "/live/grows")], [
-    0,
-    404,
-    "[1]",
-  ]);
+  assert.deepEqual(
+    [code, await textAt(to, "/live/ends"), await textAt(to, "/live/grows")],
+    [0, 404, "[1]"],
+  );
 });
 
 Deno.test("copy --follow doesn't advise another run once you can have switched", async () => {

@@ -84,10 +84,10 @@ Deno.test("an unfinished restore shows in status, and continues from its backup 
   await backUp();
   await must(node, "POST", "/users/a", JSON_TYPE, "2");
   assert.equal((await restore("/users", "--overwrite")).code, 0);
-  assert.deepEqual([await textAt(node, "/users/a"), await textAt(node, "/users/b")], [
-    "[1,2]",
-    "[1]",
-  ]);
+  assert.deepEqual(
+    [await textAt(node, "/users/a"), await textAt(node, "/users/b")],
+    ["[1,2]", "[1]"],
+  );
   assert.doesNotMatch((await run("status")).stdout, /unfinished/);
   // A finished restore protects nothing.
   assert.equal((await restore("/users", "--overwrite", "--backup", id)).code, 0);

@@ -19,10 +19,10 @@ Deno.test("restore brings a bucket back from S3, reads little else, and holds th
   const { args, env } = s3Flags(s3);
   await using node = await NodeWithin.start({ args: [...GROUPS, ...args], env });
   await using admin = new Relay({ url: node.adminUrl });
-  const { run, json } = operating({ url: node.url, adminUrl: admin.url }, {
-    ...env,
-    URSULA_COLD_S3_ENDPOINT: s3.endpoint,
-  });
+  const { run, json } = operating(
+    { url: node.url, adminUrl: admin.url },
+    { ...env, URSULA_COLD_S3_ENDPOINT: s3.endpoint },
+  );
   const names = await fillBucket(node, "users");
   for (let n = 0; n < 8; n++) {
     const noise = new Uint8Array(512 << 10).map(() => Math.random() * 256);
@@ -105,11 +105,10 @@ Deno.test("restore from a folder leaves what is there, and never replaces it wit
     some.stdout,
     /c: another stream has this name\n1 stream restored .*\n1 stream still there/,
   );
-  assert.deepEqual([await text("kim/a"), await text("kim/b"), await text("kim/c")], [
-    "[1,2]",
-    "[1]",
-    "[3]",
-  ]);
+  assert.deepEqual(
+    [await text("kim/a"), await text("kim/b"), await text("kim/c")],
+    ["[1,2]", "[1]", "[3]"],
+  );
   for (const n of [1, 2, 3]) {
     assert.equal((await restore(`/users/fork${n}`, "--as", "/users/old/", "--yes")).code, 0);
     assert.equal(await text(`old/fork${n}`), "[1]");

@@ -50,10 +50,10 @@ Deno.test("rm deletes everything below a prefix, whatever the names are", async 
   assert.equal(code, 0);
   assert.deepEqual(await namesIn("people"), others);
   const again = await rm("people/kim/", ["--yes"]);
-  assert.deepEqual([again.code, again.stdout.split("\n").at(-2)], [
-    0,
-    "nothing is left below /people/kim/",
-  ]);
+  assert.deepEqual(
+    [again.code, again.stdout.split("\n").at(-2)],
+    [0, "nothing is left below /people/kim/"],
+  );
 });
 
 Deno.test("rm deletes a single stream, and not those below it", async () => {

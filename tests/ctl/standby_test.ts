@@ -211,10 +211,10 @@ Deno.test("copy appends nothing behind a message that somebody else has just wri
     { method },
     pass,
   ) => (method === "POST" && await post(to, "a", "9"), pass());
-  assert.deepEqual([(await ctl(["copy", from.url, relay.url])).code, await textAt(to, "/live/a")], [
-    1,
-    "[1,9]",
-  ]);
+  assert.deepEqual(
+    [(await ctl(["copy", from.url, relay.url])).code, await textAt(to, "/live/a")],
+    [1, "[1,9]"],
+  );
 });
 
 Deno.test("copy --follow fails after Ctrl-C while the source is written to", async () => {
@@ -339,13 +339,14 @@ for (const isForgotten of [false, true]) {
     await must(live, "DELETE", "/live/erased");
     await must(live, "DELETE", "/live/timer/later?key=k");
     assert.equal((await ctl(["copy", stale.url, live.url])).code, 1);
-    assert.deepEqual([
-      await textAt(live, "/live/erased"),
-      (await scheduledIn(live, "timer")).length,
-    ], [404, 1]);
-    assert.deepEqual([jobsOf(await app.work()), await app.letters()], [["open"], [
-      `${bad} resolved`,
-    ]]);
+    assert.deepEqual(
+      [await textAt(live, "/live/erased"), (await scheduledIn(live, "timer")).length],
+      [404, 1],
+    );
+    assert.deepEqual(
+      [jobsOf(await app.work()), await app.letters()],
+      [["open"], [`${bad} resolved`]],
+    );
   });
 }
 
@@ -383,10 +384,10 @@ Deno.test("a failback with --overwrite reopens the jobs whose output it replaces
   await operating(standby).json("subscriptions", "resume");
   await ctlJson(["copy", standby.url, primary.url, "--overwrite"]);
   await operating(primary).json("subscriptions", "resume");
-  assert.deepEqual([await app.work(), await textAt(primary, "/jobs/done")], [
-    calls,
-    '["done","open"]',
-  ]);
+  assert.deepEqual(
+    [await app.work(), await textAt(primary, "/jobs/done")],
+    [calls, '["done","open"]'],
+  );
 });
 
 Deno.test("an interrupted --overwrite reopens the dead letter whose result it has replaced", async () => {

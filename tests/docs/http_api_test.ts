@@ -14,10 +14,10 @@ const GROUPS = 1;
 const page = await readProjectFile("docs/http-api.md");
 
 Deno.test("docs/http-api.md has both forms of each path", () => {
-  const rows = [["/v1/stream/x", "/{bucket}/{stream}"], [
-    "/v1/append-batch/x",
-    "/{bucket}/{stream}/append-batch",
-  ]];
+  const rows = [
+    ["/v1/stream/x", "/{bucket}/{stream}"],
+    ["/v1/append-batch/x", "/{bucket}/{stream}/append-batch"],
+  ];
   for (const [path = "", pattern] of rows) {
     const route = routeOf(path);
     assert.equal(typeof route === "object" && route.pattern, pattern);

@@ -13,8 +13,10 @@ const START = `ursula --listen 127.0.0.1:5437 --admin-listen 127.0.0.1:5438 --co
   --profile tiny --data-dir data >server.log 2>&1 & SERVER=$!
 until curl -sf -o ready http://127.0.0.1:5437/readyz; do sleep 0.1; done`;
 const RESTART = `kill $SERVER; wait $SERVER\n${START}`;
-const post = (path: string, message: object) =>
-  `curl -f http://127.0.0.1:5437/${path} -H 'Content-Type: application/json' \\
+const post = (
+  path: string,
+  message: object,
+) => `curl -f http://127.0.0.1:5437/${path} -H 'Content-Type: application/json' \\
   -d '${JSON.stringify(message)}'`;
 const close = (path: string) =>
   `curl -f -X POST http://127.0.0.1:5437/${path} -H 'Stream-Closed: true'`;

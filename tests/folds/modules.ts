@@ -122,14 +122,17 @@ export function moduleWith(parts: ModuleParts = {}): Uint8Array<ArrayBuffer> {
     ],
   ];
   const others = parts.sections ?? [];
-  return bytesOf([0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0], [
-    ...others.filter(([after]) => after === 0).map(([, section]) => section),
-    ...sections.map(([id, content]): Bytes => [
-      id,
-      sized(content),
-      ...others.filter(([after]) => after === id).map(([, section]) => section),
-    ]),
-  ]);
+  return bytesOf(
+    [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
+    [
+      ...others.filter(([after]) => after === 0).map(([, section]) => section),
+      ...sections.map(([id, content]): Bytes => [
+        id,
+        sized(content),
+        ...others.filter(([after]) => after === id).map(([, section]) => section),
+      ]),
+    ],
+  );
 }
 
 /** Reads a module that `build.sh` has created from `docs/examples/folds/`. */

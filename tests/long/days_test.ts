@@ -50,8 +50,11 @@ Deno.test("a server grows to six nodes in three zones, which fail and come back"
         const [first, second, third, fourth, fifth, sixth] = cluster.nodes as ClusterNode[];
         assert.ok(first && second && third && fourth && fifth && sixth);
         const joins = async (node: ClusterNode, zone: string, ...more: string[]) => {
-          await load.fault(`node ${node.id} joins`, () =>
-            join(node, first, ["--zone", zone, ...more]), GAP);
+          await load.fault(
+            `node ${node.id} joins`,
+            () => join(node, first, ["--zone", zone, ...more]),
+            GAP,
+          );
         };
         await says(first, "one server", ALL_IS_WELL);
         // The others reach the second node through a link.
@@ -68,8 +71,7 @@ Deno.test("a server grows to six nodes in three zones, which fail and come back"
         await says(first, "a third node has joined", ALL_IS_WELL);
 
         await load.fault("a link is cut", () => {
-          link.blocks = (hello) =>
-            decodeHello(hello.subarray(HELLO_HEADER_BYTES)).nodeId === 1;
+          link.blocks = (hello) => decodeHello(hello.subarray(HELLO_HEADER_BYTES)).nodeId === 1;
           link.break();
           link.heal();
         }, GAP);
@@ -78,8 +80,7 @@ Deno.test("a server grows to six nodes in three zones, which fail and come back"
             /^Writes continue, but another failure stops them: nodes 1 and 2 can't reach/;
           await says(node, `node 1 can't reach node 2, on node ${node.id}`, expected);
         }
-        link.blocks = () =>
-          false;
+        link.blocks = () => false;
         await says(first, "the link is repaired", ALL_IS_WELL);
         await load.fault("large packets are lost", () => void (link.packetBytesMax = 1_400), GAP);
         for (const node of [first, second, third]) {

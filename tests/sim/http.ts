@@ -249,22 +249,27 @@ class Connection {
   #upload(source: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
     const reader = source.getReader();
     const { signal } = this.#atServer;
-    return new ReadableStream({
-      start: (controller) =>
-        whenAborted(signal, () => {
-          controller.error(new TypeError(BROKEN_BODY));
-          reader.cancel().catch(() => {});
-        }),
-      pull: async (controller) => {
-        const part = await reader.read().catch((reason) => this.#giveUp(reason));
-        await pause(this.#http.options.clock, this.#latencyMs());
-        await this.#server?.awake();
-        if (part === undefined || !this.#canCarry()) return await new Promise(() => {});
-        if (part.done) controller.close();
-        else controller.enqueue(part.value.slice());
+    return new ReadableStream(
+      {
+        start: (controller) =>
+          whenAborted(signal, () => {
+            controller.error(new TypeError(BROKEN_BODY));
+            reader.cancel().catch(() => {});
+          }),
+        pull: async (controller) => {
+          const part = await reader.read().catch((reason) => this.#giveUp(reason));
+          await pause(this.#http.options.clock, this.#latencyMs());
+          await this.#server?.awake();
+          if (part === undefined || !this.#canCarry()) {
+            return await new Promise(() => {});
+          }
+          if (part.done) controller.close();
+          else controller.enqueue(part.value.slice());
+        },
+        cancel: (reason) => reader.cancel(reason),
       },
-      cancel: (reason) => reader.cancel(reason),
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   #respond({ status, headers: given, body: content }: Reply): void {
@@ -288,11 +293,14 @@ class Connection {
 
   /** Returns the stream in which the sender gets a body. */
   #download(source: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
-    return new ReadableStream({
-      start: (controller) => void this.#copy(source.getReader(), controller),
-      pull: () => this.#onRoom(),
-      cancel: (reason) => this.#giveUp(reason),
-    }, { highWaterMark: WINDOW_BYTES, size: (bytes) => bytes.length });
+    return new ReadableStream(
+      {
+        start: (controller) => void this.#copy(source.getReader(), controller),
+        pull: () => this.#onRoom(),
+        cancel: (reason) => this.#giveUp(reason),
+      },
+      { highWaterMark: WINDOW_BYTES, size: (bytes) => bytes.length },
+    );
   }
 
   async #copy(

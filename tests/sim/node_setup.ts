@@ -43,25 +43,28 @@ export function configOf(machine: number, plan: Plan, options: ConfigInput): Con
   const all = Array.from({ length: plan.nodes }, (_, at) => at + 1);
   const isListed = cluster !== undefined && options.join === undefined && !("raftPeers" in options);
   const raftPeers = options.raftPeers ?? (isListed ? peerList(all) : []);
-  const config = configFromInput({
-    listen: { hostname, port: CLIENT_PORT },
-    adminListen: { hostname: "127.0.0.1", port: ADMIN_PORT },
-    adminHosts: [hostname],
-    dataDir: DATA_DIRECTORY,
-    clusterId: "simulated",
-    clusterSecret: SECRET,
-    raftGroupCount: plan.groups,
-    raftMemory: cluster?.memory ?? false,
-    fsync: plan.fsync ? "always" : "never",
-    readLease: cluster?.readLease ?? true,
-    backupIntervalMs: BACKUP_MS,
-    // Unless groups are placed, the simulation moves them itself, and a table would move them back.
-    ...placed && { replicas, zone: `zone-${machine % placed.zones}` },
-    ...raftPeers.length > 0 && { raftPeers, nodeId: machine, raftInitMembership: true },
-    ...!("coldBackend" in options) && coldPlace(plan),
-    ...options,
-    cores: 1,
-  }, { cores: 1 });
+  const config = configFromInput(
+    {
+      listen: { hostname, port: CLIENT_PORT },
+      adminListen: { hostname: "127.0.0.1", port: ADMIN_PORT },
+      adminHosts: [hostname],
+      dataDir: DATA_DIRECTORY,
+      clusterId: "simulated",
+      clusterSecret: SECRET,
+      raftGroupCount: plan.groups,
+      raftMemory: cluster?.memory ?? false,
+      fsync: plan.fsync ? "always" : "never",
+      readLease: cluster?.readLease ?? true,
+      backupIntervalMs: BACKUP_MS,
+      // Unless groups are placed, the simulation moves them itself, and a table would move them back.
+      ...placed && { replicas, zone: `zone-${machine % placed.zones}` },
+      ...raftPeers.length > 0 && { raftPeers, nodeId: machine, raftInitMembership: true },
+      ...!("coldBackend" in options) && coldPlace(plan),
+      ...options,
+      cores: 1,
+    },
+    { cores: 1 },
+  );
   const small = { ...coldSizes(plan), ...placed && { replaceAfterMs: placed.replaceAfterMs } };
   const unset = Object.entries(small).filter(([key]) => !(key in options));
   return { ...config, ...Object.fromEntries(unset) };

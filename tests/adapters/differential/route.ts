@@ -125,11 +125,10 @@ export class Route {
       [{ type: "source", sourceType: "url", id, url: "https://example.com" }],
       [{ type: "source", sourceType: "document", id, mediaType, title: id }],
       [{ type: "file", mediaType, data }],
-      [{ type: "tool-call", ...search, input: "{}" }, {
-        type: "tool-result",
-        ...search,
-        result: 1,
-      }],
+      [
+        { type: "tool-call", ...search, input: "{}" },
+        { type: "tool-result", ...search, result: 1 },
+      ],
       ...VERSION === 7
         ? [[{ type: "custom", kind: "test.note" }], [{ type: "reasoning-file", mediaType, data }]]
         : [],

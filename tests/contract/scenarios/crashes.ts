@@ -96,9 +96,7 @@ const NEIGHBORS: Scenario[] = [
       const streams = { poison: `${bucket}/a`, healthy: `${bucket}/b` };
       for (const id of ids) {
         const pattern = suffix ? streams[id === bucket ? "poison" : "healthy"] : `${bucket}/*`;
-        await subscribe({ ...context, bucket: id, stream: pattern }, {
-          leaseMs: LEASE_MS,
-        });
+        await subscribe({ ...context, bucket: id, stream: pattern }, { leaseMs: LEASE_MS });
       }
       for (const [job, name] of Object.entries(streams)) await server.create(name, [job]);
       await using supervisor = new Supervisor(context, (client, service) => {

@@ -51,10 +51,10 @@ export async function debian(packages: readonly string[]): Promise<string> {
     apt-get indextargets --format 'deb $(REPO_URI) $(RELEASE) main' 'Origin: Debian' | sort -u > sources
     [ -s sources ] || { echo "apt knows no Debian mirror: run apt-get update"; exit 1; }
     mmdebstrap --variant=minbase --include=${[
-    "apt",
-    "libatomic1",
-    ...packages,
-  ]} "$VERSION_CODENAME" root - < sources
+      "apt",
+      "libatomic1",
+      ...packages,
+    ]} "$VERSION_CODENAME" root - < sources
     install -D -m 644 {,root}/etc/ssl/certs/ca-certificates.crt
     cd root/usr/local
     cp "$NODE" bin/node

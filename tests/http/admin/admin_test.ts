@@ -118,14 +118,10 @@ file.test("metrics contain the members of each group and the role of this replic
   assert.deepEqual(metrics.raft_groups.map(({ core_id }) => core_id), [0, 0, 0, 0]);
   for (const group of metrics.raft_groups) {
     const { leads, votes, caught_up, lag, leader_id, followers, store_id, voter_stores } = group;
-    assert.deepEqual({ leads, votes, caught_up, lag, leader_id, followers }, {
-      leads: true,
-      votes: true,
-      caught_up: true,
-      lag: 0,
-      leader_id: 1,
-      followers: [],
-    });
+    assert.deepEqual(
+      { leads, votes, caught_up, lag, leader_id, followers },
+      { leads: true, votes: true, caught_up: true, lag: 0, leader_id: 1, followers: [] },
+    );
     assert.deepEqual(voter_stores, { 1: store_id });
     assert.match(store_id, /^[0-9a-f]{16}$/);
   }

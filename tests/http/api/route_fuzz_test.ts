@@ -106,19 +106,25 @@ const damage: fc.Arbitrary<Damage> = fc.oneof(
   }),
 );
 
-const claims = fc.record({
-  sub: value,
-  ursula_streams: fc.oneof(
-    value,
-    fc.array(text, { maxLength: 4 }).map((patterns) =>
-      Object.fromEntries(
-        patterns.map((pattern) => [`orders/${pattern.slice(0, 999)}`, PERMISSIONS]),
-      )
+const claims = fc.record(
+  {
+    sub: value,
+    ursula_streams: fc.oneof(
+      value,
+      fc.array(text, { maxLength: 4 }).map((patterns) =>
+        Object.fromEntries(
+          patterns.map((pattern) => [`orders/${pattern.slice(0, 999)}`, PERMISSIONS]),
+        )
+      ),
     ),
-  ),
-  ursula_upstreams: value,
-  ursula_limits: fc.dictionary(fc.constantFrom("requests", "bucket_bytes", "subscriptions"), value),
-}, { requiredKeys: [] });
+    ursula_upstreams: value,
+    ursula_limits: fc.dictionary(
+      fc.constantFrom("requests", "bucket_bytes", "subscriptions"),
+      value,
+    ),
+  },
+  { requiredKeys: [] },
+);
 
 /** The time that this thread has worked. Other processes and tests don't change it. */
 function workMs(): number {

@@ -141,20 +141,24 @@ for (const [name, start] of [["s3", startS3], ["s3, real", realS3]] as const) {
       const lost = objectKey({ formation: FORMATION, group: 3, number: 40_000, term: 1 });
       for (const key of [...strangers, lost]) await store.put(key, 3, [patterned(3)]);
       const { bucket, endpoint, accessKeyId, secretAccessKey } = server;
-      const node = await snapshotNode("shared", {}, {
-        backend: { kind: "s3", bucket, endpoint, accessKeyId, secretAccessKey },
-        flushIntervalMs: 20,
-        flushMinHotBytes: 1,
-        flushMaxBytes: 64 << 10,
-        keepsMs: 200,
-        timing: {
-          sweepMs: 50,
-          listMs: 100,
-          mergeMs: 50,
-          mergePauseMs: 5,
-          underWayMs: UNDER_WAY_MS,
+      const node = await snapshotNode(
+        "shared",
+        {},
+        {
+          backend: { kind: "s3", bucket, endpoint, accessKeyId, secretAccessKey },
+          flushIntervalMs: 20,
+          flushMinHotBytes: 1,
+          flushMaxBytes: 64 << 10,
+          keepsMs: 200,
+          timing: {
+            sweepMs: 50,
+            listMs: 100,
+            mergeMs: 50,
+            mergePauseMs: 5,
+            underWayMs: UNDER_WAY_MS,
+          },
         },
-      });
+      );
       const { api, runtime } = node;
       const bucketId = freshBucket();
       assertStatus(await api.send("PUT", `/${bucketId}`), 201);

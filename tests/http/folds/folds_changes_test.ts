@@ -137,10 +137,10 @@ file.test("the state of a failed Yjs fold is still served, but not by state()", 
   await api.put(`${path}/snapshot/1`, type, "not a document");
   await stream("a").fold.set("yjs");
   const { status, headers } = await api.get(`${path}/state`);
-  assert.deepEqual([status, headers.get("stream-fold-error")?.split(":")[0]], [
-    200,
-    "invalid_state",
-  ]);
+  assert.deepEqual(
+    [status, headers.get("stream-fold-error")?.split(":")[0]],
+    [200, "invalid_state"],
+  );
   await assert.rejects(stream("a").state(), { code: "fold_failed" });
 });
 
@@ -163,10 +163,10 @@ file.test("a binding shows whether it counts decimal strings, and a swap switche
     }
     assert.deepEqual(await bind({ decimal_strings: false }), [201, false]);
     assert.deepEqual([await bind({}), await sum()], [[200, false], 30]);
-    assert.deepEqual([await bind({}, { "stream-replace": "true" }), await sum()], [
-      [201, true],
-      42.5,
-    ]);
+    assert.deepEqual(
+      [await bind({}, { "stream-replace": "true" }), await sum()],
+      [[201, true], 42.5],
+    );
     assert.equal(JSON.parse((await api.get(`${path}/fold`)).text).decimal_strings, true);
   }
 });

@@ -145,10 +145,10 @@ Deno.test("a copy passes quotas, keeps lifetimes, and brings the settings of the
   await source.setQuota("sam", 30_000);
   await store(from, "sam/new", 1);
   await ctlJson(["copy", from.url, to.url]);
-  assert.deepEqual([await ttlOf(to, "users/kim/old"), await ttlOf(to, "users/sam/new")], [
-    null,
-    "900",
-  ]);
+  assert.deepEqual(
+    [await ttlOf(to, "users/kim/old"), await ttlOf(to, "users/sam/new")],
+    [null, "900"],
+  );
   assert.deepEqual([await store(to, "sam/new", 1), await store(to, "kim/more", 1)], [200, 507]);
   assert.equal((await target.usage("sam")).quota, 30_000);
   const copying = follow(from.url, to.url);

@@ -99,10 +99,10 @@ file.test("the other server gets the request, but neither cookies nor the token 
   const { authorization, cookie, host } = asked.headers;
   assert.deepEqual([authorization, cookie], ["Bearer sk-secret", undefined]);
   assert.equal(`http://${host}`, upstream.url);
-  assert.deepEqual([asked.headers["content-type"], asked.headers["x-own"]], [
-    "application/json",
-    "1",
-  ]);
+  assert.deepEqual(
+    [asked.headers["content-type"], asked.headers["x-own"]],
+    ["application/json", "1"],
+  );
   assert.ok(!Object.keys(asked.headers).some((name) => name.startsWith("upstream-")));
   assert.ok(!JSON.stringify(asked.headers).includes(tokenOf("page")));
   assert.doesNotMatch(await guarded.server.stderr(), /sk-secret/);

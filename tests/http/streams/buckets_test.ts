@@ -269,11 +269,10 @@ Deno.test("GET streams returns the state of each stream", async () => {
   assert.equal(body.stream_count, 2);
   assert.equal(body.has_more, false);
   const [open, shut] = body.streams;
-  assert.deepEqual([open.stream_id, open.status, open.content_type], [
-    "open",
-    "Open",
-    "text/plain",
-  ]);
+  assert.deepEqual(
+    [open.stream_id, open.status, open.content_type],
+    ["open", "Open", "text/plain"],
+  );
   assert.equal(open.tail_offset, 6);
   assert.deepEqual([shut.stream_id, shut.status], ["shut", "Closed"]);
   assert.equal(shut.content_type, "application/json");

@@ -132,10 +132,11 @@ Deno.test("a token only sees and releases the copies in its bucket or folder", a
   for (const [token, prefixes] of Object.entries(refused)) {
     for (const prefix of prefixes) {
       for (
-        const [method, name] of [["POST", "resume"], ["PUT", "transfers"], [
-          "DELETE",
-          "transfers",
-        ]] as const
+        const [method, name] of [
+          ["POST", "resume"],
+          ["PUT", "transfers"],
+          ["DELETE", "transfers"],
+        ] as const
       ) {
         const { status } = await send(
           token,
@@ -208,10 +209,10 @@ Deno.test("a step only moves the cursors of subscriptions that its token may use
   const settings = JSON.stringify({ type: "pull-wake", pattern: "**", wake_stream: "wakes" });
   await site.node.prepare("PUT", "/users/__ds/subscriptions/all", JSON_TYPE, settings);
   const more = { cursors: [{ ...CURSOR, subscription: "users/all" }] };
-  assert.deepEqual([await site.step("folder", KIM, more), await site.step("bucket", KIM, more)], [
-    403,
-    204,
-  ]);
+  assert.deepEqual(
+    [await site.step("folder", KIM, more), await site.step("bucket", KIM, more)],
+    [403, 204],
+  );
 });
 
 Deno.test("a draft is invisible, but counts for the quota until it is discarded", async () => {
@@ -270,11 +271,13 @@ const ODD_TEXTS = ["ж/\n\0", ...isLong ? ["", "\ud800", "é/".repeat(500)] : []
 function* damaged(value: unknown): Generator<unknown> {
   if (typeof value === "number") yield* ODD_NUMBERS;
   else if (typeof value === "string") yield* ODD_TEXTS;
-  else {for (const [name, part] of Object.entries(value ?? {})) {
+  else {
+    for (const [name, part] of Object.entries(value ?? {})) {
       for (const other of damaged(part)) {
         yield Object.assign(structuredClone(value ?? {}), { [name]: other });
       }
-    }}
+    }
+  }
 }
 
 Deno.test("no value in a step breaks later requests or exports", async () => {

@@ -185,12 +185,10 @@ Deno.test("an event that fails too often is given up, and can be retried", async
   assert.deepEqual({ events, gone, more }, { events: 1, gone: 0, more: false });
   const again = await subscription.claimed();
   const [stream] = again.streams;
-  assert.deepEqual([stream?.path, stream?.acked_offset, stream?.tail_offset, stream?.retry], [
-    letter.stream,
-    letter.offset,
-    letter.end_offset,
-    true,
-  ]);
+  assert.deepEqual(
+    [stream?.path, stream?.acked_offset, stream?.tail_offset, stream?.retry],
+    [letter.stream, letter.offset, letter.end_offset, true],
+  );
   await subscription.ack(again, { done: true });
   assert.equal(await subscription.claim(), "NO_PENDING_WORK");
 });

@@ -279,10 +279,15 @@ Deno.test("a Stream-Seq conflict returns the last accepted value", async () => {
 Deno.test("Stream-Seq compares bytes", async () => {
   const path = await api.create("text/plain");
   for (
-    const [seq, status] of [["9", 204], ["10", 409], ["9", 409], ["90", 204], ["B", 204], [
-      "a",
-      204,
-    ], ["Z", 409]]
+    const [seq, status] of [
+      ["9", 204],
+      ["10", 409],
+      ["9", 409],
+      ["90", 204],
+      ["B", 204],
+      ["a", 204],
+      ["Z", 409],
+    ]
   ) {
     assertStatus(
       await api.post(path, "text/plain", "x", { "stream-seq": String(seq) }),

@@ -82,8 +82,8 @@ Deno.test("a position can only go back if it leaves its recovery", async () => {
   assertError(await move(back, "c b"), "input_mismatch");
   assertStatus(await move(back, "a b"), 204);
   const { headers } = await api.head(`${path}?input=chats/1`);
-  assert.deepEqual([headers.get("stream-input"), headers.get("stream-input-recovery")], [
-    FIRST,
-    "b",
-  ]);
+  assert.deepEqual(
+    [headers.get("stream-input"), headers.get("stream-input-recovery")],
+    [FIRST, "b"],
+  );
 });

@@ -131,10 +131,10 @@ export class ReplicaChecker {
         for (const bucket of state.buckets.records()) {
           if (
             bucket.overhead !==
-              state.streams.values().filter((one) => one.bucket === bucket).reduce(
-                (sum, one) => sum + overheadOfStream(one),
-                0,
-              )
+            state.streams.values().filter((one) => one.bucket === bucket).reduce(
+              (sum, one) => sum + overheadOfStream(one),
+              0,
+            )
           ) {
             throw new Violation("replicas", `the bucket ${bucket.id} has a wrong overhead`);
           }

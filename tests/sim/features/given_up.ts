@@ -48,13 +48,12 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
       }
       if (message === undefined) continue;
       const event = `${JSON.stringify(message)} of ${stream}`;
-      const count = scene.histories.filter(({ name }) =>
-        name === stream
-      ).flatMap((history) =>
-        history.messages.filter((one, at) =>
-          isDeepStrictEqual(one, message) && isHopeless(history.offsetAfter(at + 1))
-        )
-      ).length;
+      const count =
+        scene.histories.filter(({ name }) => name === stream).flatMap((history) =>
+          history.messages.filter((one, at) =>
+            isDeepStrictEqual(one, message) && isHopeless(history.offsetAfter(at + 1))
+          )
+        ).length;
       if (count === 0) throw new Violation("features", `no worker has given up ${event}`);
       if (count === 1 && !retries && seen.has(event)) {
         throw new Violation("features", `${event} is given up twice`);

@@ -32,10 +32,10 @@ storyTest("the second of two nodes is replaced without a vote, and can be forgot
   for (const machine of all.slice(1)) await restartEmpty(operator, machine);
   await succeed(operator, "replace-node --node 2");
   await operator.site.pause(8_000);
-  assert.deepEqual([sizesOf(operator), operator.checks.members.emptyNodes()], [
-    [[1, 1], [1, 1]],
-    [],
-  ]);
+  assert.deepEqual(
+    [sizesOf(operator), operator.checks.members.emptyNodes()],
+    [[[1, 1], [1, 1]], []],
+  );
   await succeed(operator, "remove-node --node 2");
   for (const machine of all.slice(1)) await retire(operator, machine);
   await operator.site.pause(12_000);

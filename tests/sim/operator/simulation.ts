@@ -57,8 +57,10 @@ export async function simulateOperator(
     (_, at) => new Writer(site, random.fork(), `writers/${at}`),
   );
   // Users of features connect when they are created, so the first machines have to exist by then.
-  const createUsers =
-    () => [...writers, ...features.map(({ users }) => users(site, random.fork()))];
+  const createUsers = () => [
+    ...writers,
+    ...features.map(({ users }) => users(site, random.fork())),
+  ];
   const operator = new Operator(site, random.fork(), writers);
   const resume = () => insist(operator, "subscriptions resume");
   writers.push(new Reminders(site, new SimRandom(seed), resume));
