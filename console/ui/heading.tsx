@@ -1,4 +1,4 @@
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, Fragment } from "preact";
 import { hashOf, type Route } from "../route.ts";
 import { visibleLine } from "../text/visible.ts";
 
@@ -15,12 +15,12 @@ export function Heading(
     <header class="heading">
       <div class="path">
         {path.map(({ name, to }) => (
-          <>
+          <Fragment key={hashOf(to)}>
             <a href={hashOf(to)}>
               <bdi>{visibleLine(name)}</bdi>
             </a>
             <span aria-hidden="true">/</span>
-          </>
+          </Fragment>
         ))}
         <h1 tabIndex={-1} title={visibleLine(title)}>
           <bdi>{visibleLine(title)}</bdi>

@@ -68,7 +68,7 @@ export class RawConnection implements Disposable {
     } finally {
       const late = this.#closed;
       clearTimeout(timer);
-      // deno-lint-ignore no-unsafe-finally -- a hang must not look like an answer
+      // A hang must not look like an answer.
       if (late) throw new Error(`no answer within ${timeoutMs} ms`);
     }
   }
