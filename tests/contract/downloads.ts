@@ -7,15 +7,16 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { bodyOf, type Handler, withBody } from "../proxy.ts";
+import { bodyOf, type Handler, type ProxyRequest, withBody } from "../proxy.ts";
 import { pass } from "./faults.ts";
 import type { Injection, Match } from "./network.ts";
 import type { Context } from "./scenario.ts";
 
 /** Returns records of about 100 bytes, which compress to a third. */
 export function records(count: number, seed = ""): object[] {
+  const keys = createHash("shake256", { outputLength: 16 * count }).update(seed).digest("hex");
   return Array.from({ length: count }, (_, id) => {
-    const key = createHash("sha256").update(seed + id).digest("hex").slice(0, 32);
+    const key = keys.slice(32 * id, 32 * (id + 1));
     return { id, key, column: "doing", labels: ["finance"], archived: false };
   });
 }
@@ -46,6 +47,18 @@ export function endAfter(bytes: number): Handler {
 /** Injects a fault that gets compressed responses. */
 export function injectEncoded({ network }: Context, match: Match, fault: Handler): Injection {
   return Object.assign(network.inject(match, fault), { keepsEncoding: true });
+}
+
+/** Watches the responses to some requests. `bytes()` returns the size of their encoded bodies. */
+export function meter(context: Context, match: Match): { link: Injection; bytes(): number } {
+  const sizes = new Map<ProxyRequest, number>();
+  const link = injectEncoded(context, match, async (request, forward) => {
+    const response = await forward(request), body = await bodyOf(response);
+    sizes.set(request, body.length);
+    return { ...response, body: [body] };
+  });
+  const bytes = () => link.withoutTimeouts.reduce((sum, one) => sum + (sizes.get(one) ?? 0), 0);
+  return { link, bytes };
 }
 
 /** Reads to the end, and compares the states and messages. */

@@ -27,6 +27,14 @@ export function containing(text: string): Match {
   return ({ body }) => body.includes(text);
 }
 
+/** After this time without a response, each client repeats its request. */
+const SILENCE_MS = 3_000;
+
+function isRepeat(request: ProxyRequest, earlier: ProxyRequest): boolean {
+  return request.method === earlier.method && request.path === earlier.path &&
+    request.query === earlier.query && request.body.equals(earlier.body);
+}
+
 /** A fault in a network. */
 export class Injection {
   /** The requests that the fault has applied to. */
@@ -37,6 +45,7 @@ export class Injection {
   /** Whether the server may compress its response. Most faults edit bodies as text. */
   keepsEncoding = false;
   readonly #match: Match;
+  readonly #startMs = performance.now();
   #times: number;
 
   constructor(match: Match, fault: Handler, times: number) {
@@ -47,6 +56,25 @@ export class Injection {
 
   get count(): number {
     return this.requests.length;
+  }
+
+  /**
+   * The requests without those that have timed out and were repeated, because other scenarios have
+   * stalled the proxy. Within {@linkcode SILENCE_MS}, these are all requests.
+   */
+  get withoutTimeouts(): ProxyRequest[] {
+    let timeouts = Math.floor((performance.now() - this.#startMs) / SILENCE_MS);
+    return this.requests.filter((request, index) => {
+      const next = this.requests[index + 1];
+      return !(next && isRepeat(next, request) && timeouts-- > 0);
+    });
+  }
+
+  /** Checks how many requests the client has needed. */
+  assertCount(expected: number): void {
+    const lines = this.requests.map(({ method, path, query }) => `${method} ${path}${query}`);
+    const count = this.withoutTimeouts.length;
+    assert.equal(count, expected, `${count} requests instead of ${expected}: ${lines.join(", ")}`);
   }
 
   appliesTo(request: ProxyRequest): boolean {

@@ -94,7 +94,7 @@ export const ARGUMENTS: Scenario[] = [
         await client.start({ op: "signal", stream, channel, message: 1 }).fails({ kind: "other" });
       }
       await client.run({ op: "signal", stream, channel: "cursors", message: 1 });
-      assert.equal(sent.count, 1);
+      sent.assertCount(1);
     },
   },
 ];

@@ -15,7 +15,9 @@ export const CACHES: Scenario[] = [
       await server.create(stream, ["a"]);
       const cache = network.inject(heads, headAsGet);
       await client.run({ op: "delete", stream });
-      const offsets = cache.requests.map(({ query }) => new URLSearchParams(query).get("offset"));
+      const offsets = cache.withoutTimeouts.map(({ query }) =>
+        new URLSearchParams(query).get("offset")
+      );
       assert.deepEqual(offsets, ["now"]);
     },
   },

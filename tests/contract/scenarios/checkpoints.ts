@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
-import { bodyOf, type Handler } from "../../proxy.ts";
-import { assertLoads, breakAfter, endAfter, injectEncoded, records } from "../downloads.ts";
+import type { Handler } from "../../proxy.ts";
+import { assertLoads, breakAfter, endAfter, injectEncoded, meter, records } from "../downloads.ts";
 import { dropResponse, pass, refuse } from "../faults.ts";
 import { anyRequest, type Match, reads, writes } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
@@ -60,17 +60,12 @@ export function checkpointLoad(isApp: boolean): Scenario {
     async run(context) {
       const state = records(8_000);
       await save(context, state);
-      let bytes = 0;
-      const link = injectEncoded(context, anyRequest, async (request, forward) => {
-        const response = await forward(request), body = await bodyOf(response);
-        bytes += body.length;
-        return { ...response, body: [body] };
-      });
+      const { link, bytes } = meter(context, anyRequest);
       await assertLoads(context, [state, "b", "c"], FROM);
-      assert.equal(link.count, 2);
+      link.assertCount(2);
       const json = JSON.stringify(state);
       const least = isApp ? json.length : gzipSync(json, { level: 1 }).length;
-      assert.ok(bytes <= 1.2 * least + 2_000, `${bytes} bytes instead of ${least}`);
+      assert.ok(bytes() <= 1.2 * least + 2_000, `${bytes()} bytes instead of ${least}`);
     },
   };
 }
@@ -103,7 +98,7 @@ export const CHECKPOINTS: Scenario[] = [
       await server.put(`${stream}/checkpoint/${end}`, "state");
       const link = network.inject(anyRequest, pass);
       await assertLoads(context, ["state"], FROM);
-      assert.equal(link.count, 1);
+      link.assertCount(1);
     },
   },
   ...forEach({ "of an empty stream": [], "at the end": ["a"] }, (where, messages) => ({

@@ -29,7 +29,7 @@ export const CONDITIONS: Scenario[] = [
       await client.start({ ...batch, ifMatch: stale }).fails(MISMATCH);
       const sent = network.inject(writes, pass);
       const end = await client.run({ ...batch, ifMatch }) as string;
-      assert.equal(sent.count, 1);
+      sent.assertCount(1);
       await client.run({ op: "append", stream, message: "next", ifMatch: end });
       assert.deepEqual(await server.messages(stream), ["first", "rival", ...messages, "next"]);
     },

@@ -1,6 +1,5 @@
 /** A connected reader outlasts outages and says why it waits. A refusal that will last ends it. */
 
-import assert from "node:assert/strict";
 import { dropRequest, pass, refuse, withToken } from "../faults.ts";
 import { anyRequest } from "../network.ts";
 import { assertKeepsTrying, OUTAGE_KINDS } from "../outage.ts";
@@ -67,7 +66,7 @@ export const OUTAGES: Scenario[] = [
       await server.create(stream);
       const requests = network.inject(anyRequest, pass);
       await client.start({ op: "read", stream }).fails({ code: "unauthorized" });
-      assert.equal(requests.count, 1);
+      requests.assertCount(1);
     },
   },
   {

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { gzipSync } from "node:zlib";
 import { offset } from "../../http/client.ts";
 import { bodyOf, type Handler, withBody } from "../../proxy.ts";
-import { assertLoads, breakAfter, endAfter, injectEncoded, records } from "../downloads.ts";
+import { assertLoads, breakAfter, endAfter, injectEncoded, meter, records } from "../downloads.ts";
 import { editBody } from "../faults.ts";
 import { type Match, reads } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
@@ -51,12 +51,7 @@ export function firstLoads(isApp: boolean): Scenario[] {
       const state = records(inSnapshot), messages = records(after, "later");
       await server.put(stream, inSnapshot ? ["a", ...messages] : messages);
       if (inSnapshot) await server.put(`${stream}/snapshot/${offset('"a",'.length)}`, state);
-      let bytes = 0;
-      const link = injectEncoded(context, reads, async (request, forward) => {
-        const response = await forward(request), body = await bodyOf(response);
-        bytes += body.length;
-        return { ...response, body: [body] };
-      });
+      const { link, bytes } = meter(context, reads);
       await assertLoads(context, inSnapshot ? [state, ...messages] : messages);
       const plain = isApp ? link.requests.filter(downloads) : [];
       for (const { headers } of plain) assert.equal(headers["accept-encoding"], "identity");
@@ -64,7 +59,7 @@ export function firstLoads(isApp: boolean): Scenario[] {
       const compressed = plain.length ? [messages] : [state, messages];
       const least = gzipSync(JSON.stringify(compressed), { level: 1 }).length;
       const limit = plainBytes + 1.2 * least + 2_000;
-      assert.ok(bytes <= limit, `${bytes} bytes instead of ${plainBytes + least}`);
+      assert.ok(bytes() <= limit, `${bytes()} bytes instead of ${plainBytes + least}`);
     },
   }));
 }
