@@ -4,6 +4,7 @@
  * @module
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { groupOf } from "../../shard/assignment.ts";
 import { fromNpmPackage } from "../../tests/nodejs/program.ts";
 import { CORES } from "./cores.ts";
@@ -17,6 +18,8 @@ const ROOT = new URL("../../", import.meta.url).pathname;
 /** How long a cluster may take to form, and to spread its leaderships over its nodes. */
 const FORM_MS_MAX = 60_000;
 const LOOK_MS = 100;
+/** After this time without a new leader, none is to come. A node keeps a group for 5 s at least. */
+const SETTLED_MS = 8_000;
 /** How long a node may take to report its status. */
 const ANSWER_MS_MAX = 5_000;
 /** How much of a response to keep as the reason why a node isn't ready. */
@@ -152,12 +155,19 @@ export class OurNodes implements RunningNodes {
     }
   }
 
-  /** Returns a function that finds the port of the present leader of a `bucket/stream`. */
+  /**
+   * Returns a function that finds the port of the leader of a `bucket/stream`. It waits until no
+   * leader changes, because nodes that lead equally many groups may still be exchanging some.
+   */
   async leaders(): Promise<(key: string) => number> {
-    const groups = await this.groups(0) ?? [];
+    let leaders = new Map<number, number | null>(), changedMs = performance.now();
+    await this.until(async () => {
+      const now = new Map((await this.groups(0))?.map(({ id, leader_id }) => [id, leader_id]));
+      if (!isDeepStrictEqual(now, leaders)) [leaders, changedMs] = [now, performance.now()];
+      return performance.now() - changedMs >= SETTLED_MS;
+    });
     return (key) => {
-      const group = groupOf(key, this.#groups ?? GROUPS);
-      const port = this.#ports[(groups.find(({ id }) => id === group)?.leader_id ?? 0) - 1];
+      const port = this.#ports[(leaders.get(groupOf(key, this.#groups ?? GROUPS)) ?? 0) - 1];
       if (port === undefined) throw new Error(`${key} has no leader (${this.#found[0]})`);
       return port;
     };
