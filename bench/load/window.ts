@@ -12,14 +12,19 @@ import { CORES } from "../peers/cores.ts";
 const TICK_MS = 10;
 
 /** The indexes of user and system time in `/proc/PID/stat`, from the field after the name. */
-const USER_FIELD = 11;
-const SYSTEM_FIELD = 12;
+const OWN_FIELDS = [11, 12];
+/** The same for the children that have ended. */
+const ENDED_FIELDS = [13, 14];
+
+function statMs(pid: number | "self", indexes: readonly number[]): number {
+  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return indexes.reduce((sum, index) => sum + Number(fields[index]), 0) * TICK_MS;
+}
 
 /** CPU time of a process since its start, in milliseconds, to 10 ms. */
 export function cpuMs(pid: number | "self"): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[USER_FIELD]) + Number(fields[SYSTEM_FIELD])) * TICK_MS;
+  return statMs(pid, OWN_FIELDS);
 }
 
 /**
@@ -35,10 +40,10 @@ function coreMs(core: number): number {
   return performance.now() - (idle + ioWait + irq + softIrq) * TICK_MS;
 }
 
-/** CPU time of a process and its children, in ms. */
+/** CPU time of a process and its children, also those that have ended, in ms. */
 export function familyCpuMs(pid: number): number {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ");
-  return cpuMs(pid) +
+  return statMs(pid, [...OWN_FIELDS, ...ENDED_FIELDS]) +
     children.reduce((sum, child) => sum + (child && cpuMs(Number(child)) || 0), 0);
 }
 
