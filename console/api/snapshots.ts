@@ -38,14 +38,30 @@ export async function readSaved(
   const response = Math.min(lengthOf(head), bytesMax) === 0
     ? head
     : await send(path, { headers: { range: `bytes=0-${bytesMax - 1}` }, signal });
+  const bytes = new Uint8Array(await readBody(response.arrayBuffer(), signal));
+  checkLength(response, bytes.length, bytesMax);
   return {
     contentType: response.headers.get("content-type") ?? "",
     offset: Number(response.headers.get("stream-next-offset")),
     length: lengthOf(response),
     // The last part of the tag only says whether the stream has later messages.
     version: response.headers.get("etag")?.replace(/:\w"$/, "") ?? "",
-    bytes: new Uint8Array(await readBody(response.arrayBuffer(), signal)),
+    bytes,
   };
+}
+
+/**
+ * A proxy can end a compressed body early without an error, and the browser accepts that.
+ *
+ * @throws Error if `response` has a snapshot or checkpoint, and fewer of its bytes have arrived
+ * than were asked for
+ */
+export function checkLength(response: Response, arrivedBytes: number, bytesMax = Infinity): void {
+  const expectedBytes = Math.min(lengthOf(response), bytesMax);
+  if (arrivedBytes >= expectedBytes) return;
+  throw new Error(
+    `the download broke off after ${arrivedBytes} of ${expectedBytes} bytes: try again`,
+  );
 }
 
 function lengthOf({ headers }: Response): number {

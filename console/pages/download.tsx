@@ -3,6 +3,7 @@ import { quoted } from "../../protocol/shell.ts";
 import { formatSize } from "../../protocol/values.ts";
 import { type Part, readOf } from "../api/reads.ts";
 import { clientUrlOf, readBody, send, token } from "../api/server.ts";
+import { checkLength } from "../api/snapshots.ts";
 import type { StreamName } from "../api/streams.ts";
 import { kindOfType } from "../messages/preview.ts";
 import { Command, ShellCommand } from "../ui/command.tsx";
@@ -36,7 +37,9 @@ export function DownloadDialog({ name, part, contents, onClose }: Props) {
     const { path, headers } = read, { signal } = abort;
     if (path === undefined) throw new Error(`a stream with this name has no URL for its ${part}`);
     const response = await send(path, { headers, signal });
-    saveFile(file, await readBody(response.blob(), signal));
+    const content = await readBody(response.blob(), signal);
+    checkLength(response, content.size);
+    saveFile(file, content);
   };
   const isTooLarge = (length ?? 0) > DOWNLOAD_BYTES_MAX;
   const isPrinted = isTooLarge && part === "messages";

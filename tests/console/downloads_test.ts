@@ -74,6 +74,34 @@ browserTest("a reader downloads all messages and the snapshot with a token", asy
   await page.unrouteAll({ behavior: "wait" });
 });
 
+consoleTest(
+  "a snapshot or checkpoint that ends early is neither saved nor shown",
+  async ({ url }) => {
+    const state = "0123456789".repeat(10), headers = { "content-type": "text/plain" };
+    await createStream(url, "files/cut", "text/plain", "a");
+    await send(`${url}/files/cut/snapshot/1`, { method: "PUT", headers, body: state });
+    await send(`${url}/files/cut`, { method: "POST", headers, body: "b" });
+    await send(`${url}/files/cut/checkpoint/2`, { method: "PUT", headers, body: state });
+    await using opened = await openConsole(url, "#/buckets/files/cut");
+    const { page, press, see } = opened;
+    for (const kind of ["snapshot", "checkpoint"]) {
+      await see(`Show the ${kind}`);
+      await page.route(new RegExp(`/cut/${kind}$`), async (route) => {
+        const { "content-length": _, ...headers } = (await route.fetch()).headers();
+        await route.fulfill({ headers, body: state.slice(0, 40) });
+      });
+      await press(`Show the ${kind}`);
+      await see("broke off after 40 of 100 bytes");
+      await openDownload(opened, kind);
+      await press("Download");
+      await page.getByRole("dialog").getByText(/broke off after 40 of 100 bytes/).waitFor();
+      await page.unrouteAll({ behavior: "wait" });
+      await assertSaves(opened, `cut-${kind}.txt`, state);
+      await press("Back to the messages");
+    }
+  },
+);
+
 consoleTest("a compacted stream's messages and state keep their bytes", async ({ url }) => {
   const change = (price: string) =>
     `{"type":"item","key":"é","value":{"price":${price}},"headers":{"operation":"upsert"}}`;
