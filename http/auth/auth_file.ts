@@ -12,6 +12,7 @@ import { readRequiredClaims, type RequiredClaims, requiresAny } from "./claims.t
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";
 import { type AuthEntry, type Scope, SCOPES } from "./permissions.ts";
+import { withReservedNames } from "./reserved_names.ts";
 import { refuseSharedFolders } from "./shared_folders.ts";
 import { PERMISSIONS, StreamPermissions } from "./stream_permissions.ts";
 import { StreamTemplates } from "./stream_templates.ts";
@@ -114,7 +115,7 @@ export function parseAuthFile(text: string): AuthFile {
   refuseSame("tokens", "sha256", tokens.map(({ sha256 }) => Buffer.from(sha256).toString("hex")));
   refuseSame("issuers", "issuer", issuers.map(({ issuer }) => issuer));
   refuseSharedFolders(issuers);
-  return { tokens, issuers };
+  return { tokens, issuers: withReservedNames(issuers) };
 }
 
 function refuseSame(list: string, field: string, values: readonly string[]): void {

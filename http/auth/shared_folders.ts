@@ -11,7 +11,7 @@ import { BucketPatterns } from "./permissions.ts";
 import { COMMON_CLAIMS, type Segment } from "./stream_templates.ts";
 
 /** What a segment of a folder can be: a user's ID, anything, or one of some texts. */
-type Values = "id" | "any" | readonly string[];
+export type Values = "id" | "any" | readonly string[];
 
 /**
  * Issuers with the same name are exempt, because that declares that they have the same users.
@@ -47,7 +47,8 @@ function foldersOf(issuer: IssuerEntry): Values[][] {
   return folders.map((folder) => folder.map((segment) => valuesOf(segment, issuer)));
 }
 
-function valuesOf(segment: Segment, { issuer, audience, claims }: IssuerEntry): Values {
+/** Returns what a segment of one of the issuer's patterns can be. */
+export function valuesOf(segment: Segment, { issuer, audience, claims }: IssuerEntry): Values {
   if (typeof segment === "string") return segment === "*" ? "any" : [segment];
   const { claim } = segment;
   if (!COMMON_CLAIMS.includes(claim)) return "id";
@@ -62,8 +63,11 @@ function areNested(one: readonly Values[], other: readonly Values[]): boolean {
     one.every((values, at) => canBeSame(values, other[at] ?? "any"));
 }
 
-/** An ID is taken to differ from a fixed text, so that `users/staff/{sub}` is a prefix of its own. */
-function canBeSame(one: Values, other: Values): boolean {
+/**
+ * An ID differs from a fixed text, because `reserved_names.ts` leaves that value out. So
+ * `users/staff/{sub}` is a prefix of its own.
+ */
+export function canBeSame(one: Values, other: Values): boolean {
   if (one === "any" || other === "any") return true;
   if (one === "id" || other === "id") return one === other;
   return one.some((text) => other.includes(text));

@@ -27,6 +27,9 @@ const PLACEHOLDER = /^\{([^{}\s]+)\}$/;
 /** Claims that are the same for all users of an app. */
 export const COMMON_CLAIMS: readonly string[] = ["iss", "aud", "azp", "client_id"];
 
+/** These buckets contain many users' streams, so a claim must not give anybody one of them. */
+const SHARED_BUCKETS: readonly string[] = [DEFAULT_BUCKET, PROXY_BUCKET];
+
 /** A pattern's own text, or the name of the claim that fills the segment. */
 export type Segment = string | { readonly claim: string };
 
@@ -36,6 +39,8 @@ interface Template {
   /** The claims in the segments, each once. */
   readonly claims: readonly string[];
   readonly permissions: readonly Permission[];
+  /** For each segment, the values that would open other users' folders there. */
+  readonly reserved: readonly (readonly string[])[];
 }
 
 /** The permissions that the templates give one token. */
@@ -48,13 +53,9 @@ export interface Filled {
 /** Patterns with claims in them, and their permissions. */
 export class StreamTemplates {
   readonly #templates: readonly Template[];
-  /** The buckets that contain many users' streams. A claim must not give anybody one of them. */
-  readonly #sharedBuckets: ReadonlySet<Segment | undefined>;
 
   private constructor(templates: readonly Template[]) {
     this.#templates = templates;
-    const named = templates.filter(({ claims }) => claims.length > 0).map((one) => one.segments[0]);
-    this.#sharedBuckets = new Set([DEFAULT_BUCKET, PROXY_BUCKET, ...named]);
   }
 
   /**
@@ -74,6 +75,30 @@ export class StreamTemplates {
         readTemplate(`${where}, pattern ${at + 1}`, text, permissions)
       ),
     );
+  }
+
+  /**
+   * Returns the same patterns, in which claims can't have certain values.
+   *
+   * @param namesIn returns them for a claim that follows the segments of `parent`
+   */
+  reserving(namesIn: (parent: readonly Segment[], claim: string) => string[]): StreamTemplates {
+    return new StreamTemplates(this.#templates.map((template) => ({
+      ...template,
+      reserved: template.segments.map((one, at, segments) =>
+        typeof one === "object" ? [...new Set(namesIn(segments.slice(0, at), one.claim))] : []
+      ),
+    })));
+  }
+
+  /** The values that claims can't have, for each segment of each pattern. */
+  get reservedNames(): Template["reserved"][] {
+    return this.#templates.map(({ reserved }) => reserved);
+  }
+
+  /** The segments of each pattern. */
+  get patterns(): (readonly Segment[])[] {
+    return this.#templates.map(({ segments }) => segments);
   }
 
   /** Returns the permissions of a token with these claims. */
@@ -131,7 +156,7 @@ export class StreamTemplates {
   }
 
   #valuesOf(
-    { segments }: Template,
+    { segments, reserved }: Template,
     name: string,
     claim: unknown,
     omit: (why: string) => void,
@@ -140,9 +165,15 @@ export class StreamTemplates {
     if (given.length === 0) omit(whyUnusable(name, claim, "a path segment"));
     const valid = given.map(segmentOf).filter((value) => value !== undefined);
     if (valid.length < given.length) omit(`a value of the ${name} claim can't be a path segment`);
-    const isBucket = isClaim(segments[0], name);
-    const own = valid.filter((value) => !(isBucket && this.#sharedBuckets.has(value)));
-    if (own.length < valid.length) omit(`a value of the ${name} claim names a shared bucket`);
+    const shared = reserved.filter((_, at) => isClaim(segments[at], name)).flat();
+    if (isClaim(segments[0], name)) shared.push(...SHARED_BUCKETS);
+    const own = valid.filter((value) => !shared.includes(value));
+    if (own.length < valid.length) {
+      omit(
+        `a value of the ${name} claim names a shared bucket or folder; give this user or group ` +
+          "another ID, or move the other users' folders to another prefix",
+      );
+    }
     return [...new Set(own)];
   }
 }
@@ -180,7 +211,7 @@ function readTemplate(where: string, text: string, permissions: unknown): Templa
     if (claim !== undefined) claims.add(claim);
     segments.push(claim === undefined ? part : { claim });
   }
-  return { text, segments, claims: [...claims], permissions };
+  return { text, segments, claims: [...claims], permissions, reserved: [] };
 }
 
 function isClaim(segment: Segment | undefined, name: string): boolean {

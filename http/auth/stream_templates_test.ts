@@ -69,10 +69,10 @@ Deno.test("StreamTemplates.fill() says what it has left out, without the token's
   assert.deepEqual([permissions.size, omissions], [FILLED_PATTERNS_MAX + 2, []]);
 });
 
-Deno.test("a claim never names a bucket with other users' streams", () => {
+Deno.test("a claim never names one of the server's own buckets", () => {
   const templates = templatesOf("{org}/**", "users/{sub}/**");
   const { permissions } = templates.fill({
-    org: ["acme", "users", "proxy", "_default"],
+    org: ["acme", "proxy", "_default"],
     sub: "proxy",
   });
   const patterns = permissions.lists.flat().map(({ pattern }) => pattern);
