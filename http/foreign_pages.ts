@@ -6,8 +6,15 @@
  */
 
 import { hostname } from "node:os";
-import { isNearby, ownAddresses, parseHost, withoutDot } from "../io/egress/mod.ts";
-import { isLoopback } from "../protocol/mod.ts";
+import {
+  isLoopback,
+  isLoopbackHost,
+  isNearby,
+  ownAddresses,
+  parseHost,
+  parsePeer,
+  withoutDot,
+} from "../io/egress/mod.ts";
 import { isOnLoopback, portOf } from "./listen_address.ts";
 import { type Reply, respondError } from "./reply.ts";
 import { authorityOf, type HttpRequest } from "./request.ts";
@@ -17,9 +24,10 @@ type Request = Pick<HttpRequest, "headers" | "url">;
 type Settings = Pick<HttpSettings, "corsOrigins" | "publicUrl" | "nodeUrls" | "address">;
 
 const FOREIGN_ORIGIN = "without --auth-file, this server refuses pages of other sites: " +
-  "add the page's origin to --cors-origin";
+  "add the page's origin to --cors-origin, or set --public-url if the page shares it with this server";
 const FOREIGN_TO_APP = "without authFile, this node refuses pages of other sites: " +
-  "add the page's origin to the option corsOrigin (--cors-origin)";
+  "add the page's origin to the option corsOrigin (--cors-origin), or set publicUrl if the page " +
+  "shares it with this node";
 /** `--cors-origin` can't list the origin `null`, because any site can have it in a frame. */
 const NO_ORIGIN = "a local file or a sandboxed frame has no origin, and can't do this here: " +
   "serve the page from http://localhost";
@@ -27,6 +35,9 @@ const UNKNOWN_PAGE = "without --auth-file, this server must know which page embe
   "give the element the attribute crossorigin";
 const FOREIGN_HOST = "without --auth-file, this server refuses a Host that a website could own: " +
   "use localhost or an IP address, or put this name in --public-url";
+const FOREIGN_HOST_OF_APP =
+  "without authFile, this node refuses a Host that a website could own: " +
+  "use localhost or an IP address, or add this origin to the option corsOrigin (--cors-origin)";
 
 /** The domains that nobody can register. */
 const LOCAL_DOMAIN = /\.(?:localhost|localdomain|local|internal|test|home\.arpa)$/;
@@ -41,26 +52,27 @@ export class ForeignPages {
   readonly #origins: readonly string[];
   /** The hosts that the options name. */
   readonly #hosts: readonly string[];
-  /** The host of `publicUrl`, unless it is an internal one, which a proxy may hide. */
-  readonly #site: string | undefined;
-  /** The last `Host` that was accepted. The next request mostly has it, too. */
-  #accepted = "";
+  /** The port of `publicUrl` if that is on loopback, as during the development of an app. */
+  readonly #appPort: number | undefined;
+  /** The last `Host` that can't be rebound. The next request mostly has it, too. */
+  #harmless = "";
   /** Likewise, the last local origin. */
   #local: string | undefined;
 
   constructor(settings: Settings) {
     const { corsOrigins, publicUrl, nodeUrls = [] } = settings;
     const listed = typeof corsOrigins === "string" ? [] : corsOrigins;
-    const own = publicUrl === undefined ? [] : [new URL(publicUrl).origin];
+    const own = publicUrl === undefined ? undefined : new URL(publicUrl);
     this.#settings = settings;
-    this.#origins = [...listed, ...own];
-    this.#site = own.filter((origin) => !isLocalOrigin(origin)).map(hostOf)[0];
+    this.#origins = own ? [...listed, own.origin] : listed;
+    this.#appPort = own && isLoopbackHost(own.hostname) ? portIn(own.href, own.port) : undefined;
     this.#hosts = [...this.#origins, ...nodeUrls].map((url) => withoutDot(hostOf(url)));
   }
 
   /** Returns the response for a request that a website may have caused, and nothing for others. */
   refusalOf(request: Request, method: string): Reply | undefined {
-    if (this.#hasForeignHost(request)) {
+    const { address } = this.#settings;
+    if (isOnLoopback(address) && this.#hasForeignHost(request, portOf(address))) {
       return respondError("host_forbidden", {}, { message: FOREIGN_HOST });
     }
     const message = this.#problemOf(request, method);
@@ -68,12 +80,18 @@ export class ForeignPages {
   }
 
   /**
-   * The same for a request to `node.fetch`. Only the app knows its names and its port, so `Host`
-   * can be anything, and only `Origin` is checked.
+   * The same for a request to `node.fetch`. Only the app knows where it listens, so `Host` is only
+   * checked if both `publicUrl` and the caller are on loopback.
+   *
+   * @param caller its IP address; undefined if it is unknown, or if the app itself calls
    */
-  refusalInApp(request: Request): Reply | undefined {
+  refusalInApp(request: Request, caller: string | undefined): Reply | undefined {
+    const port = this.#appPort;
+    if (port !== undefined && this.#hasForeignHost(request, port) && isOnThisMachine(caller)) {
+      return respondError("host_forbidden", {}, { message: FOREIGN_HOST_OF_APP });
+    }
     const origin = request.headers.get("origin");
-    if (origin === null || this.#isWelcome(origin) || isPageOfApp(request, origin, this.#site)) {
+    if (origin === null || this.#isWelcome(origin) || isPageOfApp(request, origin)) {
       return undefined;
     }
     const message = isOpaque(origin) ? NO_ORIGIN : FOREIGN_TO_APP;
@@ -84,13 +102,13 @@ export class ForeignPages {
    * A site can have its name resolve to this machine (DNS rebinding). Its pages then count as the
    * server's own, and only `Host` shows that. With another port, the name is that of a proxy.
    */
-  #hasForeignHost(request: Request): boolean {
-    const authority = authorityOf(request), { address } = this.#settings;
-    if (authority === this.#accepted || !isOnLoopback(address)) return false;
-    const [, host = "", written] = HOST_AND_PORT.exec(authority) ?? [];
-    const port = Number(written || (request.url.startsWith("https:") ? 443 : 80));
-    if (port === portOf(address) && this.#canBeRebound(host)) return true;
-    this.#accepted = authority;
+  #hasForeignHost(request: Request, ownPort: number): boolean {
+    const authority = authorityOf(request);
+    if (authority === this.#harmless) return false;
+    const [, host = "", port] = HOST_AND_PORT.exec(authority) ?? [];
+    if (portIn(request.url, port) !== ownPort) return false;
+    if (this.#canBeRebound(host)) return true;
+    this.#harmless = authority;
     return false;
   }
 
@@ -136,30 +154,22 @@ export class ForeignPages {
     if (site !== null && site !== "cross-site") return true;
     const page = URL.parse(origin), asked = URL.parse(request.url);
     if (page === null || asked === null) return false;
-    const isSame = isOnHost(page, asked);
-    if (!isOnLoopback(this.#settings.address)) return isSame;
-    if (isSame && !this.#canBeRebound(asked.hostname)) return true;
-    if (site !== null) return false;
+    if (!isOnHost(page, asked)) return false;
+    if (!isOnLoopback(this.#settings.address) || !this.#canBeRebound(asked.hostname)) return true;
     // Another name could be rebound, unless a proxy has it. A URL without a port shows that there is
     // one.
-    return isSame ? asked.port === "" || isFromNginx(request) : isRenamedByNginx(request, asked);
+    return site === null && asked.port === "";
   }
 }
 
-/**
- * Whether a server on any address would take a page for its own.
- *
- * @param ownHost the app's host, if it is known. It decides if nginx has replaced the requested one.
- */
-function isPageOfApp(request: Request, origin: string, ownHost: string | undefined): boolean {
+/** Whether a server on any address would take a page for its own. */
+function isPageOfApp(request: Request, origin: string): boolean {
   const site = request.headers.get("sec-fetch-site");
   if (site !== null && site !== "cross-site") return true;
   const page = URL.parse(origin), asked = URL.parse(`http://${authorityOf(request)}`);
   if (page === null || asked === null) return false;
   // An app can give a request another URL, so the browser's host may be in either place.
-  if (isOnHost(page, asked) || isOnHost(page, new URL(request.url))) return true;
-  if (ownHost !== undefined && page.hostname !== ownHost) return false;
-  return site === null && isRenamedByNginx(request, asked);
+  return isOnHost(page, asked) || isOnHost(page, new URL(request.url));
 }
 
 /** Whether a page is on the requested host. A proxy may leave the port out. */
@@ -167,14 +177,14 @@ function isOnHost(page: URL, asked: URL): boolean {
   return asked.port === "" ? page.hostname === asked.hostname : page.host === asked.host;
 }
 
-/** By default, nginx adds `Connection: close`, which pages can't. */
-function isFromNginx({ headers }: Request): boolean {
-  return headers.get("connection")?.toLowerCase() === "close";
+/** Returns the written port, or else the default one for the scheme of `url`. */
+function portIn(url: string, written: string | undefined): number {
+  return Number(written || (url.startsWith("https:") ? 443 : 80));
 }
 
-/** By default, nginx also replaces the host with its own name for this server. */
-function isRenamedByNginx(request: Request, { hostname }: URL): boolean {
-  return isFromNginx(request) && (isLoopback(hostname) || !hostname.includes("."));
+function isOnThisMachine(caller: string | undefined): boolean {
+  const address = parsePeer(caller ?? "");
+  return address !== undefined && isLoopback(address);
 }
 
 /** Whether an origin is that of a local file or a sandboxed frame. */
@@ -188,7 +198,7 @@ function isLocalOrigin(origin: string): boolean {
 
 /** Whether a host is this machine, or an address in a private network. @param host as in a URL */
 function isLocal(host: string): boolean {
-  if (host === "localhost" || host.endsWith(".localhost")) return true;
+  if (isLoopbackHost(host)) return true;
   const address = parseHost(host);
   if (address === undefined) return isOwnName(host);
   return isNearby(address) || ownAddresses().includes(address.text);

@@ -5,6 +5,7 @@ import { shareAddress } from "./listen_address.ts";
 
 const HERE = "127.0.0.1:4437";
 const CROSS_SITE = { "sec-fetch-site": "cross-site" };
+/** What nginx before 1.29.7 adds. It must make no difference. */
 const NGINX = { connection: "close" };
 
 /** Returns a function that gives the error code for a request, or `served`. */
@@ -20,9 +21,11 @@ function serverAt(
     publicUrl,
     nodeUrls: ["http://node1.example:4437"],
   });
-  return (host: string, headers: Record<string, string> = {}) => {
+  return (host: string, headers: Record<string, string> = {}, caller?: string) => {
     const request = { url: `http://${host}/shop/a`, headers: new Headers(headers) };
-    const refusal = isMounted ? pages.refusalInApp(request) : pages.refusalOf(request, "GET");
+    const refusal = isMounted
+      ? pages.refusalInApp(request, caller)
+      : pages.refusalOf(request, "GET");
     return refusal?.errorCode ?? "served";
   };
 }
@@ -50,10 +53,9 @@ Deno.test("ForeignPages refuses other origins, under whatever name they reach th
       for (const host of [HERE, "192.168.1.5", "server", "streams.example"]) {
         assert.equal(ask(host, { origin, ...CROSS_SITE }), "origin_forbidden", origin);
         assert.equal(ask(host, { origin }), "origin_forbidden", `${origin} ${host}`);
+        assert.equal(ask(host, { origin, ...NGINX }), "origin_forbidden", `${origin} ${host}`);
       }
-      assert.equal(ask("streams.example", { origin, ...NGINX }), "origin_forbidden", origin);
     }
-    assert.equal(everywhere(HERE, { origin, ...NGINX }), "origin_forbidden", origin);
   }
 });
 
@@ -100,7 +102,13 @@ Deno.test("ForeignPages serves an app behind the same proxy", () => {
     assert.equal(ask("app.example", { origin: "http://app.example:8080" }), "served");
   }
   for (const host of [HERE, "upstream", "app.example:8080"]) {
-    assert.equal(onLoopback(host, { origin: "http://app.example:8080", ...NGINX }), "served", host);
+    const ask = serverAt("127.0.0.1", 4437, false, "http://app.example:8080/streams");
+    for (
+      const headers of [{}, NGINX].map((more) => ({ origin: "http://app.example:8080", ...more }))
+    ) {
+      assert.equal(onLoopback(host, headers), "origin_forbidden", host);
+      assert.equal(ask(host, headers), "served", host);
+    }
   }
 });
 
@@ -162,10 +170,10 @@ Deno.test("ForeignPages in an app serves any Host, and its pages under a rewritt
   }
 });
 
-Deno.test("ForeignPages in an app refuses other sites behind nginx if publicUrl names the site", () => {
+Deno.test("ForeignPages in an app refuses other sites behind a proxy that replaces Host", () => {
   const ask = serverAt("127.0.0.1", 4437, true),
     other = { origin: "http://other.example", ...NGINX };
-  const own = ["https://public.example", "http://public.example:8080", "https://named.example"];
+  const own = ["https://public.example", "https://named.example"];
   for (const host of [HERE, "upstream"]) {
     assert.equal(ask(host, other), "origin_forbidden", host);
     assert.equal(ask(host, { ...other, "sec-fetch-site": "same-origin" }), "served", host);
@@ -175,6 +183,28 @@ Deno.test("ForeignPages in an app refuses other sites behind nginx if publicUrl 
   }
   assert.equal(ask("other.example", other), "served");
   for (const internal of [LOCAL_URL, "http://app:8000", "http://10.0.0.5", "http://app.internal"]) {
-    assert.equal(serverAt("::", 4437, true, internal)(HERE, other), "served", internal);
+    assert.equal(serverAt("::", 4437, true, internal)(HERE, other), "origin_forbidden", internal);
   }
+});
+
+Deno.test("ForeignPages in an app refuses a rebound name if publicUrl and the caller are on loopback", () => {
+  const appAt = (publicUrl: string) => serverAt("127.0.0.1", 4437, true, publicUrl);
+  const REBOUND = "evil.example:8000", own = { origin: `http://${REBOUND}` };
+  for (const host of ["127.0.0.1", "localhost", "app.localhost", "[::1]"]) {
+    const ask = appAt(`http://${host}:8000/streams`);
+    for (const caller of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
+      assert.equal(ask(REBOUND, {}, caller), "host_forbidden", `${host} ${caller}`);
+      assert.equal(ask(REBOUND, own, caller), "host_forbidden", `${host} ${caller}`);
+      const named = ["localhost:8000", "mac.local:8000", "named.example:8000", "10.0.0.5:8000"];
+      for (const name of [...named, "app.example", "app.example:4437"]) {
+        assert.equal(ask(name, {}, caller), "served", name);
+      }
+    }
+    for (const caller of [undefined, "172.17.0.1", "203.0.113.7"]) {
+      assert.equal(ask(REBOUND, own, caller), "served", caller);
+      assert.equal(ask(REBOUND, own, "::1"), "host_forbidden", caller);
+    }
+  }
+  assert.equal(appAt("http://localhost/streams")("evil.example", {}, "::1"), "host_forbidden");
+  assert.equal(appAt("http://app.example:8000")(REBOUND, {}, "::1"), "served");
 });

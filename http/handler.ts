@@ -83,7 +83,7 @@ export function createHandler(
         if (ofAddress !== undefined) return exchange.reply(ofAddress);
         if (method === "OPTIONS") return preflight(cors, exchange);
         const refusal = arrival?.isEmbedded
-          ? pages?.refusalInApp(request)
+          ? pages?.refusalInApp(request, arrival.remoteAddr?.hostname)
           : arrival && pages?.refusalOf(request, method);
         if (refusal !== undefined) return exchange.reply(refusal);
         dispatch(context, routes, exchange, url, pathStart);

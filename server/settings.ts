@@ -4,7 +4,7 @@ import { shareAddress } from "../http/listen_address.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import { sharedBodyCount } from "../http/transport/body_budget.ts";
-import { parseHost, withoutDot } from "../io/egress/mod.ts";
+import { isLoopbackHost, withoutDot } from "../io/egress/mod.ts";
 import type { GarbageLimits } from "../io/heap.ts";
 import { erasedWithinMs } from "../node/cold/cold.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
@@ -83,9 +83,7 @@ export function publicCallersOf(config: Config): readonly string[] | undefined {
 
 /** Whether `publicUrl` shows that other machines reach the node, through an app or a proxy. */
 function hasRemoteUsers({ publicUrl }: Config): boolean {
-  if (publicUrl === undefined) return false;
-  const host = withoutDot(new URL(publicUrl).hostname);
-  return !isLoopback(parseHost(host)?.text ?? host) && !host.endsWith(".localhost");
+  return publicUrl !== undefined && !isLoopbackHost(withoutDot(new URL(publicUrl).hostname));
 }
 
 /** What the first shard passes to the other ones. */

@@ -175,6 +175,12 @@ export function isLoopback(address: IpAddress): boolean {
   return specialAddress(address)?.what === "a loopback address";
 }
 
+/** Whether the host of a URL always means this machine. */
+export function isLoopbackHost(hostname: string): boolean {
+  const address = parseHost(hostname);
+  return address === undefined ? /(?:^|\.)localhost$/.test(hostname) : isLoopback(address);
+}
+
 /** The kinds of addresses in a private network. VPNs such as Tailscale use shared ones. */
 const NEARBY = /^an? (?:loopback|unspecified|private|shared|link-local) address$/;
 

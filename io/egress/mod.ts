@@ -82,6 +82,8 @@ export {
   type IpAddress,
   type IpRange,
   isIn,
+  isLoopback,
+  isLoopbackHost,
   isNearby,
   ownAddresses,
   parseAddress,
