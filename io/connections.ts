@@ -20,7 +20,7 @@ export interface RemoteAddress {
 }
 
 export interface Connections {
-  /** Closes the connections from these addresses. Node doesn't need this. */
+  /** Resets the connections from these addresses. Node doesn't need this. */
   close?(remotes: readonly RemoteAddress[]): void;
   /** Returns the bytes that each client hasn't received yet. Omits closed connections. */
   untaken(remotes: readonly RemoteAddress[]): Untaken | Promise<Untaken>;
@@ -43,7 +43,7 @@ const SOCKET_TABLES = ["/proc/net/tcp", "/proc/net/tcp6"];
 /** The remote address, remote port and send queue of a socket in `ESTABLISHED` or `CLOSE_WAIT`. */
 const SOCKET_ROW = /^ *\d+: \w+:\w+ (\w+):(\w+) 0[18] (\w+):/;
 /** Constants from Linux's `sys/socket.h` and `asm-generic/socket.h`. */
-const [AF_INET, AF_INET6, SOL_SOCKET, SO_KEEPALIVE, SO_LINGER, SHUT_RDWR] = [2, 10, 1, 9, 13, 2];
+const [AF_INET, AF_INET6, SOL_SOCKET, SO_KEEPALIVE] = [2, 10, 1, 9];
 /** Constants from `netinet/in.h` and `netinet/tcp.h`. */
 const [IPPROTO_TCP, TCP_NODELAY, TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT] = [6, 1, 4, 5, 6];
 /** The `ioctl` that returns the number of unsent or unacknowledged bytes (`tcp(7)`). */
@@ -51,10 +51,10 @@ const SIOCOUTQ = 0x5411n;
 /** Length of a `sockaddr_in6`, which is longer than a `sockaddr_in`. */
 const ADDRESS_BYTES = 28;
 /**
- * The `SO_LINGER` value for a linger time of 0. With it, closing a socket discards the data
- * that the client hasn't received yet (`socket(7)`).
+ * An address of the family `AF_UNSPEC`. Connecting a socket to it resets the socket's connection,
+ * and discards the data that the client hasn't received yet (`connect(2)`).
  */
-const AT_ONCE = new Int32Array([1, 0]);
+const NOWHERE = new Uint8Array(ADDRESS_BYTES);
 
 /** Opens libc through FFI. The caller must close it after each use. */
 function openLibrary() {
@@ -63,7 +63,7 @@ function openLibrary() {
     getsockname: { parameters: ["i32", "buffer", "buffer"], result: "i32" },
     setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
     ioctl: { parameters: ["i32", "u64", "buffer"], result: "i32" },
-    shutdown: { parameters: ["i32", "i32"], result: "i32" },
+    connect: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   });
 }
 
@@ -82,12 +82,11 @@ export function ownConnections(): Connections | undefined {
     : undefined;
 }
 
-/** Closes the connections from these addresses. Returns how many there were. */
+/** Resets the connections from these addresses. Returns how many there were. */
 export function closeConnections(remotes: readonly RemoteAddress[]): number {
   let closed = 0;
-  eachFrom(remotes, ({ setsockopt, shutdown }, _, handle) => {
-    setsockopt(handle, SOL_SOCKET, SO_LINGER, AT_ONCE, AT_ONCE.byteLength);
-    if (shutdown(handle, SHUT_RDWR) === 0) closed++;
+  eachFrom(remotes, ({ connect }, _, handle) => {
+    if (connect(handle, NOWHERE, ADDRESS_BYTES) === 0) closed++;
   });
   return closed;
 }

@@ -52,7 +52,9 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   bucket_not_empty: "Delete its streams and their forks first.",
   stream_gone: "Treat it as deleted. Its path is free once its last fork is deleted.",
   stream_exists: "Send the same settings, or delete the stream first.",
-  precondition_failed: "Use the stream that exists. After a retry, it can be your own.",
+  precondition_failed:
+    "Use the stream that exists. After a retry, it can be your own. A range of " +
+    "a snapshot or checkpoint also gets this if `If-Match` names another version: start again.",
   incarnation_mismatch: "Discard your saved offset and state for the stream, and start over.",
   stream_closed: "Write to another stream. A stream can't be opened again.",
   producer_epoch_stale: "Stop writing. Another writer has taken over this `Producer-Id` (fencing).",
@@ -94,6 +96,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   address_forbidden: "Call it from a private network, or [require tokens](security.md).",
   origin_forbidden: "Add the frontend's origin to [`--cors-origin`](security.md#cors). " +
     "A local file has no origin to add, so serve it from `http://localhost`.",
+  host_forbidden: "For a [mounted node](embedding.md), add the origin to `corsOrigin`.",
   not_leader: "Send the request to the leader.",
   no_cluster: "Add nodes first. A single node has nothing to place.",
   node_absent: "Start the node or repair its connection, and retry.",

@@ -24,6 +24,7 @@ import { CONTENT_TYPE_BYTES_MAX, MESSAGES_MAX } from "../../http/streams/write_r
 import { STREAMS_PER_REQUEST_MAX } from "../../http/subscriptions/requests.ts";
 import { ATTEMPTS_MAX, CONCURRENCY_MAX, LEASE_MS } from "../../http/subscriptions/settings.ts";
 import { PAUSED_MS_MAX, STALL_MS } from "../../http/transport/body.ts";
+import { HTTP2_STREAMS_MAX } from "../../http/transport/nodejs_server.ts";
 import * as webhook from "../../io/egress/client.ts";
 import { nameOf, type OptionKey, OPTIONS } from "../../node/config/options.ts";
 import { defaultText } from "../../node/config/print.ts";
@@ -122,6 +123,8 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Time that a response waits in the queue for memory or cold storage": time(PAGE_WAIT_MS_MAX),
     "Long-poll `timeout_ms`": time(TIMEOUT_MS_MAX),
     "Concurrent live readers (SSE and long-poll), per node": option("maxLiveReaders"),
+    "Concurrent requests per HTTP/2 connection": `${count(HTTP2_STREAMS_MAX)} on Node, which may ` +
+      "refuse a client that replaces over half of them at once; 200 on Deno",
     "Entries per page of a listing": count(LIST_LIMIT_MAX),
     "Multiplexed read: streams named in the URL": count(multiplex.URL_STREAMS_MAX),
     "Multiplexed read: streams named in the body": count(multiplex.BODY_STREAMS_MAX),

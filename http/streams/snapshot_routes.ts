@@ -66,7 +66,13 @@ const UPLOAD_ERRORS: readonly ErrorCode[] = [
 const DOWNLOAD_HEADERS: readonly Parameter[] = [
   header("Range", text("Asks for a part, such as `bytes=1000-`.")),
   header("If-Range", text("`Range` only applies if the data still has this `ETag`.")),
+  header("If-Match", text("With `Range`: fails with 412 unless the data still has this `ETag`.")),
   IF_NONE_MATCH,
+];
+const DOWNLOAD_ERRORS: readonly ErrorCode[] = [
+  ...NO_SNAPSHOT,
+  "precondition_failed",
+  "range_not_satisfiable",
 ];
 
 function downloadOf(kind: StateKind): Documentation["responses"] {
@@ -120,7 +126,7 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       handle: readSnapshot,
       parameters: [...AT_OFFSET, ...DOWNLOAD_HEADERS],
       responses: downloadOf("snapshot"),
-      errors: [...NO_SNAPSHOT, "invalid_offset", "range_not_satisfiable"],
+      errors: [...DOWNLOAD_ERRORS, "invalid_offset"],
     },
     PUT: {
       id: "publishSnapshot",
@@ -174,7 +180,7 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
         ...downloadOf("checkpoint"),
         204: { meaning: "With `Prefer`: the stream has no checkpoint." },
       },
-      errors: [...NO_SNAPSHOT, "range_not_satisfiable"],
+      errors: DOWNLOAD_ERRORS,
     },
     DELETE: {
       id: "deleteCheckpoint",

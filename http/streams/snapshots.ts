@@ -8,6 +8,7 @@ import {
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
   ETAG,
+  IF_MATCH,
   IF_RANGE,
   LOCATION,
   parseEventId,
@@ -45,13 +46,15 @@ import {
 } from "../reply.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import { acceptsGzip, markGzip, respondIfUnchanged } from "../transport/compress.ts";
-import { gzipOf, gzipPieces } from "../transport/gzip_segments.ts";
+import { needsLength } from "../transport/cut_bodies.ts";
+import { gzipLength, gzipOf, gzipPieces } from "../transport/gzip_segments.ts";
 import { type Outgoing, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { incarnationOf } from "./read_request.ts";
 import type { StateKind } from "./snapshot_check.ts";
 import {
   type FetchBytes,
+  PIECE_BYTES,
   respondCurrent,
   sharedFetch,
   SnapshotPieces,
@@ -61,6 +64,9 @@ import { isCompressible, SnapshotSegments } from "./snapshot_segments.ts";
 
 /** The number of Base64 characters of the digest (96 bits) that go into the entity tag. */
 const DIGEST_LETTERS = 16;
+
+const OTHER_VERSION = "If-Match does not have the current ETag (without W/), so this range could " +
+  "belong to other data: download all of it again";
 
 type Found = FoundSnapshot & { readonly snapshot: StreamSnapshot };
 
@@ -87,27 +93,27 @@ export async function locateSnapshot(
 /** `GET` and `HEAD …/snapshot/{offset}`: returns all or a part of it (RFC 9110 section 14). */
 export function readSnapshot(
   context: SnapshotsContext,
-  { request }: Exchange,
+  exchange: Exchange,
   route: Route,
   query: Query,
 ): Promise<Reply> {
-  return respondCurrent(context.clock, () => snapshotReply(context, request, route, query));
+  return respondCurrent(context.clock, () => snapshotReply(context, exchange, route, query));
 }
 
 async function snapshotReply(
   context: SnapshotsContext,
-  request: HttpRequest,
+  exchange: Exchange,
   route: Route,
   query: Query,
 ): Promise<Reply | Unavailable> {
   const offset = parseSnapshotOffset(route.offset);
   if (offset === undefined) return respondInvalidOffset();
-  const found = await find(context, request, route, query);
+  const found = await find(context, exchange.request, route, query);
   if ("status" in found) return found;
   if (found.snapshot.offset !== positionAt(found.facts.gaps, offset)) {
     return respondError("snapshot_not_found", tailHeaders(found.facts));
   }
-  return await respondSnapshot(context, request, route.key, found);
+  return await respondSnapshot(context, exchange, route.key, found);
 }
 
 /**
@@ -116,7 +122,7 @@ async function snapshotReply(
  */
 async function respondSnapshot(
   context: SnapshotsContext,
-  request: HttpRequest,
+  { request, arrival }: Exchange,
   key: StreamKey,
   found: Found,
 ): Promise<Reply | Unavailable> {
@@ -130,6 +136,10 @@ async function respondSnapshot(
   // recovery from a backup, a different snapshot can have the same offset.
   const digest = snapshot.digest.slice(0, DIGEST_LETTERS);
   const etag = headers[ETAG] = `"${facts.incarnation}:s${at}.${digest}:${end}"`;
+  const isRange = request.headers.has(RANGE);
+  if (isRange && !allowsBytes(request.headers.get(IF_MATCH), etag)) {
+    return respondError("precondition_failed", tailHeaders(facts), { message: OTHER_VERSION });
+  }
   if (isCompressible(length)) varyBy(headers, "accept-encoding");
   const unchanged = respondIfUnchanged(request, headers);
   if (unchanged !== undefined) return unchanged;
@@ -149,7 +159,10 @@ async function respondSnapshot(
   const read: FetchBytes = (at, bytes) => context.snapshots.read(found, snapshot, at, bytes);
   const source = sourceOf(key, facts, snapshot, read);
   // Ranges count unencoded bytes, also after a client has been told to start again.
-  if (acceptsGzip(request) && request.headers.get(RANGE) === null) {
+  const mayCompress = acceptsGzip(request) && !isRange &&
+    // The compressed length of several pieces is only known at the end.
+    (length <= PIECE_BYTES || !needsLength(request, arrival?.httpVersion));
+  if (mayCompress) {
     const segments = await SnapshotSegments.begin(context, source);
     if (segments instanceof SnapshotSegments) return respondSegments(context, headers, segments);
     if (segments !== undefined) return segments;
@@ -166,8 +179,9 @@ function respondSegments(
   segments: SnapshotSegments,
 ): Reply {
   markGzip(headers);
-  delete headers["content-length"];
   const { only } = segments;
+  if (only === undefined) delete headers["content-length"];
+  else headers["content-length"] = String(gzipLength(only));
   if (only !== undefined && only.deflated.length <= REPLY_BYTES_MIN) {
     segments.release();
     return respond(200, headers, gzipOf([only]));
@@ -199,13 +213,13 @@ export async function deleteSnapshot(
 /** `GET` and `HEAD …/checkpoint`: like a snapshot, except that its URL stays the same. */
 export function readCheckpoint(
   context: SnapshotsContext,
-  { request }: Exchange,
+  exchange: Exchange,
   route: Route,
   query: Query,
 ): Promise<Reply> {
   return respondCurrent(context.clock, async () => {
-    const found = await find(context, request, route, query, "checkpoint");
-    return "status" in found ? found : await respondSnapshot(context, request, route.key, found);
+    const found = await find(context, exchange.request, route, query, "checkpoint");
+    return "status" in found ? found : await respondSnapshot(context, exchange, route.key, found);
   });
 }
 
@@ -275,6 +289,12 @@ function rangeOf(
   const ifRange = headers.get(IF_RANGE);
   if (ifRange !== null && bytesIn(ifRange.trim()) !== bytesIn(etag)) return undefined;
   return parseRange(headers.get(RANGE), length);
+}
+
+/** Whether `If-Match` is absent, or names these bytes by strong comparison (RFC 9110 13.1.1). */
+function allowsBytes(ifMatch: string | null, etag: string): boolean {
+  if (ifMatch === null || ifMatch.trim() === "*") return true;
+  return ifMatch.split(",").some((tag) => bytesIn(tag.trim()) === bytesIn(etag));
 }
 
 /**

@@ -18,7 +18,10 @@ interface ConnectionInfo {
   /** From `Deno.serve()`. A Unix socket has no host name. */
   readonly remoteAddr?: { readonly hostname?: unknown };
   /** From `@hono/node-server`. */
-  readonly incoming?: { readonly socket?: { readonly remoteAddress?: unknown } };
+  readonly incoming?: {
+    readonly httpVersion?: string;
+    readonly socket?: { readonly remoteAddress?: unknown };
+  };
 }
 
 /** On a Unix socket, Deno gives requests the scheme `http+unix`. */
@@ -46,9 +49,9 @@ export class EmbeddedServer implements LocalServer {
   readonly fetch = (input: Request | string | URL, extra?: unknown): Promise<Response> =>
     typeof input === "string" || input instanceof URL || isInit(extra)
       ? fetchLocally(this, input, extra as RequestInit | undefined)
-      : this.respond(input, hostnameOf(extra as ConnectionInfo | undefined));
+      : this.respond(input, extra as ConnectionInfo | undefined);
 
-  async respond(request: Request, hostname?: string): Promise<Response> {
+  async respond(request: Request, info?: ConnectionInfo): Promise<Response> {
     if (this.#isStopped) return responseOf(respondError("shutting_down"));
     const { promise, resolve, reject } = Promise.withResolvers<Reply>();
     const isRead = request.method === "GET" || request.method === "HEAD";
@@ -57,7 +60,8 @@ export class EmbeddedServer implements LocalServer {
         isRead ? respondError("shutting_down") : respondFailure({ unavailable: "outcome_unknown" }),
       );
     // Without the port, `StalledClients` leaves the connection alone, which belongs to the app.
-    const arrival = { remoteAddr: { hostname }, isEmbedded: true };
+    const remoteAddr = { hostname: hostnameOf(info) };
+    const arrival = { remoteAddr, httpVersion: info?.incoming?.httpVersion, isEmbedded: true };
     this.#handle(passOn(withHttpScheme(request)), arrival).then(resolve, reject);
     this.#pending.add(giveUp);
     try {

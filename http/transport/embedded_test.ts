@@ -24,7 +24,14 @@ function givenServer() {
 Deno.test("EmbeddedServer passes on nothing that could close the app's connection", () => {
   const { calls, send } = givenServer();
   send("GET", { remoteAddr: { hostname: "::1", port: 7 }, response: {} });
-  assert.deepEqual(calls[0]?.arrival, { remoteAddr: { hostname: "::1" }, isEmbedded: true });
+  send("GET", {
+    incoming: { httpVersion: "1.0", socket: { remoteAddress: "::1", remotePort: 7 } },
+  });
+  const arrival = { remoteAddr: { hostname: "::1" }, isEmbedded: true };
+  assert.deepEqual(calls.map(({ arrival }) => arrival), [
+    { ...arrival, httpVersion: undefined },
+    { ...arrival, httpVersion: "1.0" },
+  ]);
 });
 
 Deno.test("stop() waits for current requests, and rejects new ones", async () => {

@@ -29,6 +29,8 @@ const JOINED_BYTES_MAX = 4 * 1024;
 const HEADER = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
 /** An empty block that is marked as the last one (RFC 1951 section 3.2.3). */
 const LAST_BLOCK = Uint8Array.of(3, 0);
+/** The last block, the checksum and the length. */
+const TRAILER_BYTES = LAST_BLOCK.length + 8;
 /** The polynomial of CRC-32. Here and below, the highest bit is the coefficient of x^0. */
 const POLYNOMIAL = 0xedb88320;
 
@@ -98,6 +100,11 @@ export function gzipOf(segments: readonly Segment[]): Uint8Array {
   return concatenated([HEADER, ...segments.map(({ deflated }) => deflated), member.trailer()]);
 }
 
+/** Returns the length of a gzip body with only this segment. */
+export function gzipLength({ deflated }: Segment): number {
+  return HEADER.length + deflated.length + TRAILER_BYTES;
+}
+
 /**
  * Turns a source of segments into a source of the pieces of a gzip body. It only asks for a segment
  * when all of the previous one has been taken.
@@ -131,7 +138,7 @@ class GzipMember {
   }
 
   trailer(): Uint8Array {
-    const bytes = new Uint8Array(LAST_BLOCK.length + 8), view = new DataView(bytes.buffer);
+    const bytes = new Uint8Array(TRAILER_BYTES), view = new DataView(bytes.buffer);
     bytes.set(LAST_BLOCK);
     view.setUint32(LAST_BLOCK.length, this.#crc, true);
     view.setUint32(LAST_BLOCK.length + 4, this.#length, true);

@@ -10,6 +10,7 @@ import type { Http2ServerResponse } from "node:http2";
 import { setImmediate } from "node:timers";
 import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Reply } from "../reply.ts";
+import { abortResponse } from "./cut_bodies.ts";
 import { type DirectWrite, directWriters } from "./direct_writes.ts";
 import { written } from "./piece_pool.ts";
 import { SharedBody } from "./shared_body.ts";
@@ -30,6 +31,10 @@ export class NodejsArrival implements Arrival {
   constructor(remoteAddr: Arrival["remoteAddr"], response: ServerResponse) {
     this.remoteAddr = remoteAddr;
     this.response = response;
+  }
+
+  get httpVersion(): string {
+    return this.response.req.httpVersion;
   }
 
   get completed(): Promise<void> {
@@ -78,8 +83,8 @@ async function pump(body: ReadableStream<Uint8Array>, to: ServerResponse): Promi
     wake?.();
     reader.cancel().catch(() => {});
   });
-  // Close the connection if the body fails, even while the loop below is waiting for `drain`.
-  reader.closed.catch(() => to.destroy());
+  // The body can also fail while the loop below is waiting for `drain`.
+  reader.closed.catch(() => abortResponse(to));
   // The client needs the headers before the first event.
   const flush = setImmediate(() => to.flushHeaders());
   const producer = directWriters.get(body);
@@ -99,7 +104,7 @@ async function pump(body: ReadableStream<Uint8Array>, to: ServerResponse): Promi
       producer?.offer(write);
     }
   } catch {
-    to.destroy();
+    abortResponse(to);
   }
 }
 
@@ -139,7 +144,7 @@ function finish(to: ServerResponse, bytes?: Uint8Array): void {
     to.end(bytes);
     // The end of a streamed body may wait behind a full send buffer, whose progress Node can't see.
     const timeoutMs = bytes === undefined ? DRAIN_MS_MAX : STALL_MS;
-    if (!isSent(to)) to.setTimeout(timeoutMs, () => to.destroy());
+    if (!isSent(to)) to.setTimeout(timeoutMs, () => abortResponse(to));
     const stream = req.complete ? undefined : streamOf(to);
     if (stream?.endAfterHeaders === false) stopUpload(stream);
     return;

@@ -12,6 +12,7 @@ import { KEEPALIVE_SECONDS } from "../../io/connections.ts";
 import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Handler } from "../handler.ts";
 import { HTTP2_WINDOW_BYTES } from "../request.ts";
+import { abortResponse } from "./cut_bodies.ts";
 import { deferPipelined } from "./nodejs_pipeline.ts";
 import { isSent, NodejsArrival, send } from "./nodejs_reply.ts";
 import { NodejsRequest } from "./nodejs_request.ts";
@@ -31,8 +32,11 @@ const ANNOUNCED_IDLE_MS = 5_000;
 const HEADERS_MS_MAX = 75_000;
 /** Maximum length of all headers of a request. */
 const HEADER_BYTES_MAX = 256 * 1024;
-/** Maximum number of requests at a time on a connection with HTTP/2. */
-const STREAMS_MAX = 200;
+/**
+ * Maximum number of requests at a time on a connection with HTTP/2. Node still counts a cancelled
+ * one for a moment, so this allows a client to replace 200 at once.
+ */
+export const HTTP2_STREAMS_MAX = 400;
 /** How often idle connections are looked for during shutdown. */
 const CLOSE_BACKOFF: Backoff = { minMs: 20, maxMs: 1_000 };
 /**
@@ -53,9 +57,9 @@ const LIMITS = {
 };
 
 const HTTP2_LIMITS = {
-  settings: { initialWindowSize: HTTP2_WINDOW_BYTES, maxConcurrentStreams: STREAMS_MAX },
+  settings: { initialWindowSize: HTTP2_WINDOW_BYTES, maxConcurrentStreams: HTTP2_STREAMS_MAX },
   // In MB. Effectively unlimited, because Node counts unread responses and rejects requests above
-  // it. Responses are limited as with HTTP/1, and `STREAMS_MAX` limits the rest.
+  // it. Responses are limited as with HTTP/1, and `HTTP2_STREAMS_MAX` limits the rest.
   maxSessionMemory: 1_000_000,
   // The limit is high because browsers send each cookie as a header of its own.
   maxHeaderListPairs: 2_000,
@@ -63,6 +67,8 @@ const HTTP2_LIMITS = {
   // carries the live reads of many clients, and each disconnect cancels a request.
   streamResetBurst: 10_000,
   streamResetRate: 1_000,
+  // By default, Node closes a connection after 100 refused requests in a row, and with it all reads.
+  maxSessionRejectedStreams: 10_000,
 };
 
 /** Starts a server of Node. */
@@ -202,7 +208,7 @@ class NodejsServer implements HttpServer {
       send(reply, to);
       if (isSent(to)) this.#release(socket, request);
       else to.once("close", () => this.#release(socket, request));
-    }, () => to.destroy());
+    }, () => abortResponse(to));
   }
 
   /** Drops a finished request, so that its idle connection doesn't keep the body in memory. */

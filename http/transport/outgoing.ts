@@ -423,11 +423,7 @@ class OutgoingBody implements BodySource {
   }
 
   onStall(): void {
-    this.#onEnd();
-    this.#stalled.cutOff(
-      this.stream,
-      () => this.#controller.error(new Error("the client stopped reading")),
-    );
+    this.#break(new Error("the client stopped reading"));
   }
 
   #pull(): Promise<void> | void {
@@ -448,7 +444,7 @@ class OutgoingBody implements BodySource {
 
   #break(reason: unknown): void {
     this.#onEnd();
-    this.#controller.error(reason);
+    this.#stalled.cutOff(this.stream, () => this.#controller.error(reason));
   }
 }
 

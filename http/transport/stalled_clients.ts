@@ -1,6 +1,7 @@
 import type { Connections, RemoteAddress } from "../../io/connections.ts";
 import type { Clock, Timer } from "../../io/mod.ts";
 import type { HttpRequest } from "../request.ts";
+import { abortResponse, type NodejsResponse } from "./cut_bodies.ts";
 
 /** A client may read nothing for this long. It is disconnected within two more checks. */
 export const STALL_MS = 120_000;
@@ -24,6 +25,8 @@ export interface Arrival {
   readonly remoteAddr?: { readonly hostname?: string; readonly port?: number };
   /** Whether the request comes from an app that embeds the node. */
   readonly isEmbedded?: boolean;
+  /** Such as `1.1`. Deno doesn't tell it. */
+  readonly httpVersion?: string | undefined;
   /** Only on Node. */
   readonly response?: NodejsResponse;
   /**
@@ -31,14 +34,6 @@ export interface Arrival {
    * has closed. On Deno, that only holds for HTTP/1, and if it is read before the request has closed.
    */
   readonly completed?: Promise<void>;
-}
-
-/** The parts of Node's `ServerResponse` that are needed to abort it. */
-export interface NodejsResponse {
-  readonly req: { readonly httpVersionMajor: number };
-  readonly writableFinished: boolean;
-  once(event: "close", listener: () => void): unknown;
-  destroy(): unknown;
 }
 
 /** Stands for the body of one response: its stream, or the reply if the body is in one piece. */
@@ -245,9 +240,10 @@ export class StalledClients {
   }
 
   #disconnect(client: Client | undefined, fail: () => void): void {
-    client?.response?.destroy();
+    if (client?.response !== undefined) abortResponse(client.response);
     if (client === undefined || !this.#canClose(client)) return fail();
-    // Failing the body isn't enough, because Deno doesn't poll it while the client reads nothing.
+    // Failing the body isn't enough, because Deno doesn't poll it while the client reads nothing, and
+    // closes the connection normally, which HTTP/1.0 takes for the end of the body.
     this.#stalled.push({ remote: client.remote, fail });
     this.#gatherTimer ??= this.#clock.setTimer(GATHER_MS, () => this.#closeStalled());
   }

@@ -77,7 +77,8 @@ Deno.test("on Node, a response whose last bytes are never sent is destroyed", as
     const body = new ReadableStream(), remoteAddr = { hostname: "10.0.0.1", port };
     const destroy = () => destroyed.push(port);
     const response = Object.assign(new EventEmitter(), {
-      req: { httpVersionMajor },
+      req: { httpVersion: httpVersionMajor === 2 ? "2.0" : "1.1", httpVersionMajor },
+      socket: null,
       writableFinished: false,
       destroy,
     });

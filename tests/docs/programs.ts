@@ -8,6 +8,7 @@ import { spawnSync } from "node:child_process";
 
 /** Commands that are successful if the program exists and can do what its tests need. */
 const CHECKS = {
+  "curl with HTTP/2": "curl --version | grep HTTP2",
   garage: "command -v garage",
   promtool: "command -v promtool",
   nginx: "command -v nginx",

@@ -517,6 +517,33 @@ file.test("ranges, ETags and conditions go together as RFC 9110 says", async () 
   assertStatus(next, 200);
 });
 
+file.test("a range of a snapshot or checkpoint honors If-Match, whatever is appended", async () => {
+  const { api } = node();
+  for (const kind of ["snapshot", "checkpoint"]) {
+    const path = await api.create(TEXT, "hello");
+    const saved = `${snapshotsOf(path).replace(/snapshot$/, kind)}/5`;
+    const at = kind === "snapshot" ? saved : saved.replace(/\/5$/, "");
+    assertStatus(await api.put(saved, TEXT, "0123456789"), 204);
+    const etag = (await api.head(at)).headers.get("etag") ?? "";
+    const resume = (ifMatch: string, more = {}) =>
+      api.get(at, { range: "bytes=7-", "if-match": ifMatch, ...more });
+    await api.append(path, TEXT, "!");
+    for (const ifMatch of [etag, `"other", ${etag}`, "*"]) {
+      const { status, text } = await resume(ifMatch);
+      assert.deepEqual([status, text], [206, "789"], ifMatch);
+    }
+    for (const ifMatch of [`"other"`, `W/${etag}`, "5"]) {
+      assertError(await resume(ifMatch), "precondition_failed", ifMatch);
+      assertError(await resume(ifMatch, { "if-none-match": "*" }), "precondition_failed", ifMatch);
+      assertError(await resume(ifMatch, { range: "bytes=99-" }), "precondition_failed", ifMatch);
+      assert.equal((await api.get(at, { "if-match": ifMatch })).text, "0123456789");
+    }
+    if (kind === "snapshot") continue;
+    assertStatus(await api.put(saved, TEXT, "abcdefghij"), 204);
+    assertError(await resume(etag), "precondition_failed");
+  }
+});
+
 file.test("pages of other origins may read what a snapshot's answers say", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");
