@@ -79,6 +79,8 @@ export class ContinuousCopy {
   readonly #problems = new Map<string, { readonly text: string; readonly isStuck: boolean }>();
   /** The warnings already printed about subscriptions that can't be copied. */
   #warnings = new Set<string>();
+  /** The remarks already printed about the settings of buckets. */
+  #bucketRemarks = new Set<string>();
   /** What has been reported as missing. Each kind gets one warning, because jobs come and go. */
   readonly #missing = new Set<Missing>();
   readonly #failed = new Map<string, Listed>();
@@ -153,6 +155,7 @@ export class ContinuousCopy {
         if (isFirst && !cursorDelay.isEmpty) await this.#round();
         if (isFirst && isPair) await this.#warnOfActive();
         await this.#warnOfFailed();
+        await this.#warnOfBuckets();
         hasCaughtUp = true;
         if (isFirst) await this.#screen.line("caught up; following until you press Ctrl-C");
         else if (trouble !== undefined) await this.#screen.note("following again");
@@ -194,6 +197,12 @@ export class ContinuousCopy {
         .map(([id, { why }]) => `subscription ${id.replace(/^\//, "")}: ${why}`),
     );
     for (const text of this.#warnings.difference(printed)) await this.#screen.note(text);
+  }
+
+  async #warnOfBuckets(): Promise<void> {
+    const printed = this.#bucketRemarks, { remarks } = this.#job.buckets;
+    this.#bucketRemarks = new Set(Array.from(remarks, ([id, remark]) => `/${id}: ${remark}`));
+    for (const text of this.#bucketRemarks.difference(printed)) await this.#screen.note(text);
   }
 
   /**
@@ -289,7 +298,7 @@ export class ContinuousCopy {
   async #visitChanged(): Promise<void> {
     const job = this.#job, { subscriptions } = job;
     for (const id of this.#buckets) {
-      if (await job.retrying(() => job.updateBucket(id))) this.#needsSweep = true;
+      if (await job.retrying(() => job.buckets.update(id))) this.#needsSweep = true;
       this.#buckets.delete(id);
     }
     if (this.#hasSubscriptions) {

@@ -92,6 +92,11 @@ export class CopyHistory {
     return { is: "failback", follows, swapsRoles };
   }
 
+  /** The id of the source's cluster; empty if the source keeps no records. */
+  get source(): string {
+    return this.#own.source ?? "";
+  }
+
   /**
    * Whether the source has lost writes in a rollback. If so, a stream that it lacks may have been
    * lost rather than deleted.

@@ -18,10 +18,11 @@
  */
 
 import { inParallel } from "../../client/parallel.ts";
-import { bucketOf, type CapturedStream } from "../../protocol/mod.ts";
+import type { CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { messageOf } from "../errors.ts";
 import { retrying } from "../retry.ts";
+import { BucketCopy } from "./target/buckets.ts";
 import { ChangeFeed } from "./source/changes.ts";
 import { compareCopy } from "./compare.ts";
 import { CursorDelay } from "./target/cursor_delay.ts";
@@ -30,18 +31,11 @@ import type { CopyHistory } from "./history.ts";
 import { streamsIn } from "./source/listing.ts";
 import { type Mode, type Rules, rulesOf } from "./mode.ts";
 import type { Renaming } from "./stream_selection.ts";
-import { isOutage, unless } from "./remote.ts";
+import { isOutage } from "./remote.ts";
 import { joinRemarks, type Outcome, type Report } from "./report.ts";
 import { rewind } from "./target/rewind.ts";
 import { lossOfOriginal } from "./rollback.ts";
-import {
-  Changed,
-  Conflict,
-  FatalCopyError,
-  type Listed,
-  type Source,
-  type SourceBucket,
-} from "./source/source.ts";
+import { Changed, Conflict, FatalCopyError, type Listed, type Source } from "./source/source.ts";
 import { SubscriptionCopy } from "./target/subscriptions.ts";
 import type { Target } from "./target/target.ts";
 import { Visit } from "./visit.ts";
@@ -101,11 +95,7 @@ export class CopyJob {
    */
   readonly lostInputs: Set<string> = new Set();
   readonly hiddenInputs: HiddenInputs = new HiddenInputs(this);
-  /**
-   * The settings of each source bucket as JSON, by bucket id. Each promise resolves once the
-   * corresponding bucket in the target is set up.
-   */
-  readonly #buckets = new Map<string, Promise<string | undefined>>();
+  readonly buckets: BucketCopy;
   #rules: Rules;
   #history: CopyHistory | undefined;
 
@@ -113,7 +103,8 @@ export class CopyJob {
     this.options = options;
     this.#rules = rulesOf(options.mode);
     this.targetFeed = new ChangeFeed(options.target.remote, options.renaming.to);
-    const prepareBucket = (id: string): Promise<void> => this.prepareBucket(`${id}/`);
+    this.buckets = new BucketCopy(this);
+    const prepareBucket = (id: string): Promise<void> => this.buckets.prepare(`${id}/`);
     this.subscriptions = new SubscriptionCopy({
       ...options,
       place: options.renaming.from,
@@ -180,7 +171,7 @@ export class CopyJob {
   /** Creates the subscriptions, and every bucket that is copied as a whole, even an empty one. */
   async prepare(): Promise<void> {
     await this.retrying(async () => {
-      for (const id of await this.options.source.buckets()) await this.prepareBucket(`${id}/`);
+      for (const id of await this.options.source.buckets()) await this.buckets.prepare(`${id}/`);
       await this.subscriptions.sync();
     });
   }
@@ -248,78 +239,6 @@ export class CopyJob {
     });
     if (outcome.why !== undefined && !isDry) await discard();
     return outcome;
-  }
-
-  /** Creates the target bucket for the source stream `name`, with the source bucket's settings. */
-  async prepareBucket(name: string): Promise<void> {
-    if (name.includes("/")) {
-      await (this.#buckets.get(bucketOf(name)) ?? this.#prepare(bucketOf(name)));
-    }
-  }
-
-  /**
-   * Updates a target bucket to match the source. Returns whether the source bucket's settings have
-   * changed since the last update.
-   */
-  async updateBucket(id: string): Promise<boolean> {
-    const before = await this.#buckets.get(id), now = await this.#prepare(id, before);
-    return before !== undefined && now !== undefined && now !== before;
-  }
-
-  /** Reports the settings that a bucket hasn't got, because they would affect the target's streams. */
-  async #reportDifferences(id: string, source: SourceBucket): Promise<void> {
-    const { target, report } = this.options;
-    const remark = joinRemarks(
-      await target.lacksPolicy(id, source).catch(unless(403))
-        ? "it already has streams, so it doesn't get the source's default TTL and quotas; set them with ursulactl retain"
-        : undefined,
-      await target.hasOtherFold(id, source).catch(unless(403))
-        ? "it keeps another fold than in the source, which its new streams will use; see docs/folds.md#change-a-fold"
-        : undefined,
-    );
-    if (remark !== undefined) report.set(id, { is: "absent", remark });
-  }
-
-  #prepare(id: string, before?: string): Promise<string | undefined> {
-    const { source, target, renaming: { from, to }, renaming, isDry } = this.options;
-    const { retention, mirrors, isPair } = this.#rules;
-    const prepare = async (): Promise<string | undefined> => {
-      const found = await source.bucket(id);
-      const text = found &&
-        JSON.stringify([
-          found.max_age,
-          found.max_bytes,
-          found.fold,
-          found.default_ttl,
-          found.folder_quota,
-        ]);
-      // If all buckets are copied into one, leave that bucket's settings alone. Each stream gets
-      // the settings of its source bucket instead.
-      if (!found || !from.bucket && to.bucket) return text;
-      const limits = retention === "drop" && { max_age: undefined, max_bytes: undefined };
-      const there = bucketOf(renaming.targetOf(`${id}/`)), isWhole = from.prefix + to.prefix === "";
-      // Between a primary and a standby, overwrite the bucket's settings even the first time,
-      // because they may have changed while no copy was running.
-      const isMirror = mirrors && (before !== undefined || isPair);
-      const when = !isWhole ? "new" : isMirror ? "always" : "empty";
-      // Ignore 403: a token that is limited to some streams may not have access to their bucket.
-      if (text !== before) {
-        const changed = await target.prepareBucket(there, { ...found, ...limits }, when, isDry)
-          .catch(unless(403));
-        if (changed !== undefined) this.options.report.policies.set(there, changed);
-      } else if (isWhole && !isDry) {
-        await target.copyQuotas(there, found, true).catch(unless(403));
-      }
-      if (!isDry && when === "empty") await this.#reportDifferences(there, found);
-      return text;
-    };
-    const prepared = prepare().catch((error) => {
-      if (before === undefined) this.#buckets.delete(id);
-      else this.#buckets.set(id, Promise.resolve(before));
-      throw error;
-    });
-    this.#buckets.set(id, prepared);
-    return prepared;
   }
 
   async #reported(

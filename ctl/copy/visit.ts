@@ -297,7 +297,7 @@ export class Visit {
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
     const planRemark = this.#remarkOnPlan(plan, opened, present, lost);
     const { rules: { isLive, mirrors }, options: { target, isDry, wouldFollow } } = this.#job;
-    if (plan.is === "create" && !isDry) await this.#job.prepareBucket(this.#listed.name);
+    if (plan.is === "create" && !isDry) await this.#job.buckets.prepare(this.#listed.name);
     const checksPolicy = isLive && !mirrors && !wouldFollow && plan.is !== "leave";
     if (checksPolicy) await checkPolicy(opened, await target.bucketOf(this.#to));
     if (isDry) return await this.#dryRun(plan, opened, present, planRemark);

@@ -217,7 +217,7 @@ export function offsetAt(offsets: readonly LineageSegment[], position: number): 
  * Whether a stream is empty and safe to replace. Apps and subscriptions create such streams
  * automatically.
  */
-function isBlank(present: CapturedStream, source: SourceDescription): boolean {
+export function isBlank(present: CapturedStream, source: SourceDescription): boolean {
   return present.tail_position === 0 && !present.closed && present.base === undefined &&
     present.messages_for_later === 0 && present.content_type === source.content_type;
 }

@@ -40,6 +40,11 @@ export interface WantedFold {
   is(other: FoldJson | undefined): boolean;
 }
 
+type BucketLimit = "max_age" | "max_bytes" | "default_ttl" | "folder_quota";
+
+/** A kind of setting of a bucket, as messages name it. */
+export type BucketSetting = "retention" | "default TTL" | "quotas" | "fold";
+
 /** The cluster that streams are copied into. */
 export class Target {
   readonly remote: Remote;
@@ -112,13 +117,17 @@ export class Target {
     if (!isRegularBucketId(id)) return;
     const found = await ursulaBucket(this.remote, id), isMirror = when === "always";
     if (found !== undefined && !isMirror && (found.streams > 0 || when === "new")) return;
-    type Name = "max_age" | "max_bytes" | "default_ttl" | "folder_quota";
-    const valueOf = (name: Name) => isMirror ? source[name] : found?.[name] ?? source[name];
-    const limitOf = (name: Name, unset: string) => valueOf(name) ?? (isMirror ? unset : undefined);
+    const valueOf = (name: BucketLimit) => isMirror ? source[name] : found?.[name] ?? source[name];
+    const limitOf = (name: BucketLimit, unset: string) =>
+      valueOf(name) ?? (isMirror ? unset : undefined);
     const limits = { max_age: valueOf("max_age"), max_bytes: valueOf("max_bytes") };
     const isSame = limits.max_age === found?.max_age && limits.max_bytes === found?.max_bytes;
     const changed = isSame ? undefined : limits;
-    if (isDry) return changed;
+    if (isDry) {
+      // The rest of a dry run has to assume the settings that the bucket would have.
+      if (isMirror) this.#buckets.set(id, source);
+      return changed;
+    }
     const headers = {
       [STREAM_MAX_AGE]: limitOf("max_age", "inherit"),
       [STREAM_MAX_BYTES]: limitOf("max_bytes", "inherit"),
@@ -137,22 +146,29 @@ export class Target {
     return changed;
   }
 
-  /** Whether the target's bucket lacks a default TTL or a quota that the source's bucket has. */
-  async lacksPolicy(id: string, source: SourceBucket): Promise<boolean> {
-    const wanted = await source.quotas();
-    if (!source.default_ttl && !source.folder_quota && wanted.length === 0) return false;
-    const found = await ursulaBucket(this.remote, id);
-    const present = new Set((await found?.quotas())?.map(({ folder }) => streamIdOf(folder)));
-    return (["default_ttl", "folder_quota"] as const).some((name) =>
-      source[name] && !found?.[name]
-    ) ||
-      wanted.some(({ folder }) => !present.has(streamIdOf(folder)));
+  /**
+   * Returns the settings in which an existing bucket differs from the source's.
+   *
+   * @param mirrors whether limits and quotas count that only the target has
+   */
+  async differences(id: string, source: SourceBucket, mirrors: boolean): Promise<BucketSetting[]> {
+    const found = isRegularBucketId(id) ? await ursulaBucket(this.remote, id) : undefined;
+    if (found === undefined) return [];
+    const differs = (name: BucketLimit): boolean =>
+      source[name] !== found[name] && (mirrors || source[name] !== undefined);
+    const quotas = await this.#quotaChanges(id, source, mirrors);
+    const hasOtherFold = await this.#hasOtherFold(found, source).catch(unless(403));
+    return [
+      ...differs("max_age") || differs("max_bytes") ? ["retention" as const] : [],
+      ...differs("default_ttl") ? ["default TTL" as const] : [],
+      ...differs("folder_quota") || quotas.length > 0 ? ["quotas" as const] : [],
+      ...hasOtherFold ? ["fold" as const] : [],
+    ];
   }
 
   /** Whether the target's bucket has another fold than the source's, or only one of them has any. */
-  async hasOtherFold(id: string, source: SourceBucket): Promise<boolean> {
-    const found = isRegularBucketId(id) ? await ursulaBucket(this.remote, id) : undefined;
-    if (found === undefined || isSameFold(found.fold, source.fold)) return false;
+  async #hasOtherFold(found: SourceBucket, source: SourceBucket): Promise<boolean> {
+    if (isSameFold(found.fold, source.fold)) return false;
     if (!found.fold?.module || !source.fold?.module) return true;
     await this.#identify(found.fold, source.fold, found);
     return !(await this.foldOf(source.fold, source)).is(found.fold);
@@ -163,19 +179,28 @@ export class Target {
    * the target already has are changed or removed to match; otherwise they stay.
    */
   async copyQuotas(id: string, source: SourceBucket, mirrors: boolean): Promise<void> {
+    for (const [name, bytes] of await this.#quotaChanges(id, source, mirrors)) {
+      await this.remote.send(`/${id}?folder=${encodeURIComponent(name)}`, {
+        method: "PUT",
+        headers: { [STREAM_FOLDER_QUOTA]: bytes ?? "none" },
+      });
+    }
+  }
+
+  /** Returns the folders that `copyQuotas()` changes, each with its new quota. */
+  async #quotaChanges(
+    id: string,
+    source: SourceBucket,
+    mirrors: boolean,
+  ): Promise<(readonly [string, number | undefined])[]> {
     const byName = async (bucket: SourceBucket | undefined): Promise<Map<string, number>> =>
       new Map((await bucket?.quotas())?.map(({ folder, bytes }) => [streamIdOf(folder), bytes]));
     const wanted = await byName(source);
-    if (wanted.size === 0 && !(mirrors && source.folder_quota)) return;
+    if (wanted.size === 0 && !(mirrors && source.folder_quota)) return [];
     const present = await byName(await ursulaBucket(this.remote, id));
-    for (const name of new Set([...wanted.keys(), ...present.keys()])) {
-      if (mirrors ? present.get(name) === wanted.get(name) : present.has(name)) continue;
-      const headers = { [STREAM_FOLDER_QUOTA]: wanted.get(name) ?? "none" };
-      await this.remote.send(`/${id}?folder=${encodeURIComponent(name)}`, {
-        method: "PUT",
-        headers,
-      });
-    }
+    return [...new Set([...wanted.keys(), ...present.keys()])]
+      .filter((name) => mirrors ? present.get(name) !== wanted.get(name) : !present.has(name))
+      .map((name) => [name, wanted.get(name)]);
   }
 
   async foldOf(
