@@ -55,7 +55,7 @@ export function commonProtocol(own: Versions = PROTOCOLS, other: Versions = PROT
 export function protocolRefusal(other: Versions, own: Versions): Refusal {
   const advice = other.max < own.min
     ? "stop all nodes and start them with this release, or roll this node back, and first upgrade " +
-      "them all to 0.12.0, one release at a time, and finish that upgrade"
+      "them all to 0.13.0, one release at a time, and finish that upgrade"
     : "upgrade this node (you can't skip releases while the cluster runs)";
   const detail = `speaks ${listed(other)} of the peer protocol, but this node speaks ` +
     `${listed(own)}; ${advice}`;

@@ -74,7 +74,7 @@ Deno.test("both nodes log the reason when they belong to different clusters", as
     [
       {},
       { protocols: { min: 3, max: 16 } },
-      /speaks versions 3 to 16 .* version 17; stop all nodes .*, or roll this node back, and first upgrade them all to 0\.12\.0, .* finish that upgrade$/,
+      /speaks versions 3 to 16 .* version 17; stop all nodes .*, or roll this node back, and first upgrade them all to 0\.13\.0, .* finish that upgrade$/,
       /speaks version 17 of the peer protocol, but .* versions 3 to 16; upgrade this node/,
     ],
     [

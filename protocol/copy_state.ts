@@ -200,10 +200,6 @@ export interface CapturedPath {
   /** Set if the stream was deleted, but its path stays taken because it still has forks. */
   readonly is_gone?: boolean | undefined;
   readonly has_draft: boolean;
-  /** Always true. `ursulactl` of 0.12.0 only uses {@linkcode CopyStep.extends} if it finds this. */
-  readonly can_extend?: boolean | undefined;
-  /** The same for forks. */
-  readonly can_extend_fork?: boolean | undefined;
 }
 
 /**

@@ -32,6 +32,7 @@ export const RELEASES: readonly Release[] = [
   { commit: "e6b1557", commandVersion: 22 },
   { commit: "2a97ac36", commandVersion: 22 },
   { commit: "585d0ac3", commandVersion: 23 },
+  { commit: "472c6bb9", commandVersion: 24 },
 ];
 /** The only release with which a rolling upgrade and a rollback must work. */
 export const PREVIOUS = RELEASES.at(-1) as Release; // the list isn't empty

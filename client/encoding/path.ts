@@ -55,7 +55,7 @@ export function findPathBelow(
     id === "stream" || id === "append-batch" ||
     (id === "streams" && resource === "later") ||
     (id === "proxy" && argument === undefined) ||
-    // On 0.12.0, `/v1/state/checkpoint` and `/v1/streams/checkpoint` are the stream `checkpoint`.
+    // `/v1/state/checkpoint` and `/v1/streams/checkpoint` name the stream `checkpoint`.
     (["proxy", "state", "streams"].includes(id) && resource === "checkpoint")
   );
   if (isOfBucket || isOfProtocol || bucket === "__ursula") return undefined;

@@ -26,7 +26,7 @@ export async function download(cursor: StreamCursor, path: string): Promise<Repl
   }
 }
 
-/** Returns the decoded length of a response's snapshot. Servers up to 0.12.0 don't send it. */
+/** Returns the decoded length of a response's snapshot. A proxy may remove the header. */
 export function snapshotLengthOf(reply: Reply): number | undefined {
   const length = parseInt(reply.header("stream-snapshot-length") ?? "");
   return length >= 0 ? length : undefined;

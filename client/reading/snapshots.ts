@@ -73,7 +73,7 @@ export async function readCheckpoint(
   { paths, mode }: StreamRef,
 ): Promise<Batch | undefined> {
   const path = findPathBelow(paths, "checkpoint");
-  // By status, because a server of 0.12.0 has no such route, and answers with another code.
+  // By status, because a missing stream, or a proxy without this route, has another code.
   const reply = path && await ignoreErrors([404], download(cursor, path));
   if (!reply) return undefined;
   const rest = reply.has("stream-up-to-date") ? upTo(reply, []) : noneAt(reply.offset);

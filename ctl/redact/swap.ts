@@ -5,7 +5,6 @@
  * @module
  */
 
-import { isDeepStrictEqual } from "node:util";
 import type { CapturedStream, CopiedSettings } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import type { Piece } from "../copy/source/pieces.ts";
@@ -17,7 +16,7 @@ import { Target } from "../copy/target/target.ts";
 import { ursulaStream } from "../copy/source/ursula_reader.ts";
 import { CliError, messageOf } from "../errors.ts";
 import { maskedStream } from "./masked_stream.ts";
-import { captureRedactable, type Redactable } from "./obstacles.ts";
+import type { Redactable } from "./obstacles.ts";
 import type { Secret } from "./secret.ts";
 
 const NEWS = "it has new data, settings or jobs";
@@ -70,14 +69,7 @@ export async function swap(
     delayedCursors: () => undefined,
     ...{ target, name, run, onPiece },
     ...{ keepsIds: true, isLive: true, wakes: false, retention: "source" },
-    // Before command version 24, the swap itself only notices appends and forks.
-    async beforePublishing() {
-      const { stream: now } = await captureRedactable(remote, name, secret);
-      if (!isDeepStrictEqual(factsOf(now), factsOf(stream))) {
-        throw new Changed(NEWS);
-      }
-      isSent = true;
-    },
+    beforePublishing: () => void (isSent = true),
   });
   try {
     // An earlier draft was masked for another secret, if at all.
@@ -112,13 +104,4 @@ function detailOf(error: Changed | Conflict): string {
   if (error instanceof Conflict) return "messages were deleted";
   const { cause = error } = error;
   return cause instanceof CallError && cause.code === "offset_mismatch" ? NEWS : messageOf(cause);
-}
-
-/** What clients can change. Retention and folds repeat their work in the copy. */
-function factsOf(stream: CapturedStream): unknown[] {
-  const { incarnation, written_ms, tail_position, fold, fold_version, base } = stream;
-  const { max_age, max_bytes, has_own_max_age, has_own_max_bytes, ttl, expires_at } = stream;
-  const snapshot = base?.content_type === undefined || fold?.trim ? undefined : base;
-  const limits = [max_age, max_bytes, has_own_max_age, has_own_max_bytes, ttl, expires_at];
-  return [incarnation, written_ms, tail_position, fold_version, snapshot, limits];
 }

@@ -14,7 +14,7 @@ import type { ClusterView } from "../view.ts";
 const UNFINISHED = "upgrade";
 const ALREADY = "the upgrade was finished already";
 /** The first release that can read each command version. */
-const FIRST_RELEASE_WITH: Readonly<Record<number, string>> = { 23: "0.12.0", 24: "0.13.0" };
+const FIRST_RELEASE_WITH: Readonly<Record<number, string>> = { 24: "0.13.0", 25: "0.14.0" };
 
 export const UPGRADE_VERB: Verb = {
   synopsis: "upgrade",

@@ -263,8 +263,6 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
             stream: anyJson("The stream with its lineage and its state, or null."),
             has_draft: flag("The path has a draft."),
             is_gone: optional(flag("A deleted stream keeps the path for its forks.")),
-            can_extend: flag("A draft can extend the stream."),
-            can_extend_fork: flag("Replaces `can_extend` if the stream is a fork."),
           }),
         ),
       },

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { pause } from "../../io/mod.ts";
 import type { ColdSetup, ShardSetup } from "../../shard/mod.ts";
 import { objectNameOf } from "../../storage/cold/mod.ts";
-import { COMMAND_VERSION, SINCE, SMALL_OBJECT_BYTES_MAX } from "../../stream/mod.ts";
+import { SMALL_OBJECT_BYTES_MAX } from "../../stream/mod.ts";
 import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
-import { coldSetupOf, followOlderRules } from "../../tests/fixtures/shard.ts";
+import { coldSetupOf } from "../../tests/fixtures/shard.ts";
 import { contentOf } from "../../tests/fixtures/stored_object.ts";
 import type { HttpSettings } from "../settings.ts";
 
@@ -156,23 +156,10 @@ Deno.test("at the hot limit, a snapshot passes if it frees as much as it adds", 
   assert.equal(await put("long", group.state.streams.get("docs/long")?.tail ?? 0, state), 204);
 });
 
-Deno.test("a larger snapshot is an object of its own, and so is any before an upgrade ends", async () => {
+Deno.test("a larger snapshot is an object of its own", async () => {
   await using node = await given();
   assert.equal(await node.publish("large", "l".repeat(SMALL_OBJECT_BYTES_MAX + 1)), 204);
   assert.equal((await node.objects()).length, 1);
-
-  const store = new GivenStore(true),
-    cold = coldSetupOf({ backend: { kind: "s3", bucket: "b", region: "r" } });
-  const old = await givenPlane({}, { groupCount: 1, cold }, store);
-  followOlderRules(old.runtime.shard, SINCE.smallObjects - 1);
-  await old.ask("PUT", "/docs");
-  await old.ask("PUT", "/docs/a", "x");
-  assert.equal((await old.ask("PUT", "/docs/a/snapshot/0", "old")).status, 204);
-  followOlderRules(old.runtime.shard, COMMAND_VERSION);
-  await old.ask("POST", "/docs/a", "y", { "content-type": "text/plain;charset=UTF-8" });
-  assert.equal((await old.ask("PUT", "/docs/a/snapshot/1", "new")).status, 204);
-  assert.equal(store.done.filter((key) => key.endsWith(".object")).length, 1);
-  await old.close();
 });
 
 Deno.test("a small snapshot that is refused takes no entry, and one at a cold offset only one", async () => {

@@ -208,7 +208,7 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       parameters: AT_OFFSET,
       body: { content: { "application/json": anyJson(), ...ANY_DATA } },
       responses: { 204: { meaning: "It is the checkpoint.", headers: [...TAIL, SNAPSHOT_OFFSET] } },
-      errors: [...UPLOAD_ERRORS, "history_limited", "upgrade_unfinished"],
+      errors: [...UPLOAD_ERRORS, "history_limited"],
     },
   },
   "/{bucket}/{stream}/bootstrap": {

@@ -11,7 +11,6 @@ import { ColdError } from "../../storage/cold/mod.ts";
 import {
   type Body,
   type Command,
-  cutBefore,
   DRY_RUN_OBJECT,
   hasPassedDryRun,
   type ObjectName,
@@ -70,11 +69,13 @@ export class StreamSnapshots {
   readonly #links: ForkLinks;
   readonly #tier: ColdTier | undefined;
   readonly #failsHere: () => boolean;
+  readonly #smallBytesMax: number | undefined;
 
   /**
    * @param tier this shard's cold store; undefined if there is none
    * @param failsHere returns whether that store fails, although it works on other nodes
    * @param hotBytesMax the configured limit for the hot data of each shard
+   * @param smallBytesMax for tests: the largest snapshot that a command carries
    */
   constructor(
     access: GroupAccess,
@@ -82,9 +83,11 @@ export class StreamSnapshots {
     tier: ColdTier | undefined,
     failsHere: () => boolean = () => false,
     hotBytesMax: number = Infinity,
+    smallBytesMax?: number,
   ) {
     this.bytesMax = tier?.store.isShared ? Infinity : Math.floor(hotBytesMax * HOT_PART);
     this.#failsHere = failsHere;
+    this.#smallBytesMax = smallBytesMax;
     this.#access = access;
     this.#clock = clock;
     this.#links = new ForkLinks(access, clock);
@@ -134,12 +137,12 @@ export class StreamSnapshots {
   async #publishIn(id: number, publication: Publication): Promise<CommandResult> {
     const { length, pieces } = publication,
       group = new SnapshotGroup(id, this.#access, this.#clock);
-    const isSmall = await fitsIntoCommand(group, length);
-    if (typeof isSmall === "object") return isSmall;
+    const parts = { tier: this.#tier, clock: this.#clock, smallBytesMax: this.#smallBytesMax };
+    const isSmall = fitsIntoCommand(parts, length);
     const obstacle = isSmall ? undefined : await this.#checkUpload(group, publication);
     if (obstacle !== undefined) return obstacle;
     try {
-      return await createObject({ tier: this.#tier, clock: this.#clock }, group, {
+      return await createObject(parts, group, {
         length,
         bytesSource: "sender",
         bytes: () => ({ parts: () => pieces }),
@@ -158,18 +161,6 @@ export class StreamSnapshots {
   ): Promise<CommandResult | undefined> {
     const checked = await group.submit(publishOf(publication, DRY_RUN_OBJECT));
     if (!hasPassedDryRun(checked)) return unknownAsNoLeader(checked);
-    const { key, offset } = publication;
-    const found = await this.#access.read(group.id, {
-      key,
-      from: "now",
-      maxBytes: 0,
-      touch: false,
-    });
-    if ("unavailable" in found) return found;
-    // Before command version 24, `planPublish()` accepts an offset that a recovery has lost.
-    if ("plan" in found && cutBefore(found.plan.facts.gaps, offset) !== undefined) {
-      return { refused: "snapshot_beyond_tail", facts: found.plan.facts };
-    }
     // If the shared store is failing on this node, the upload would hang. Fail at once, so that
     // the client can try another node.
     return this.#tier?.store.isShared && this.#failsHere() ? STORE_UNAVAILABLE : undefined;

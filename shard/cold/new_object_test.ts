@@ -24,7 +24,9 @@ Deno.test("createObject() leaves the retries of a snapshot's upload to the store
     all.store.fail("put", kind, failures);
     const { signal } = new AbortController();
     const group = new LedGroup(all.group, all.parts, signal);
-    const made = createObject(all.parts, group, SNAPSHOT).catch((reason) => reason);
+    const made = createObject({ ...all.parts, smallBytesMax: 0 }, group, SNAPSHOT).catch((reason) =>
+      reason
+    );
     await all.settle();
     const result = await made;
     assert.equal(all.store.askedTo("put").length, 1);

@@ -30,7 +30,7 @@ async function publish({ clock, groups, shard }: Leader, id: number, length = LE
   const name = () => ({ number: groups[id]?.state.cold.nextNumber ?? 0, term: 1 });
   const group: ObjectGroup = { id, name, submit };
   const snapshot = { key: `demo/s${id}`, offset, contentType: "text/plain", digest: "d" };
-  const result = await createObject({ tier: undefined, clock }, group, {
+  const result = await createObject({ tier: undefined, clock, smallBytesMax: 0 }, group, {
     length,
     bytesSource: "sender",
     bytes: () => ({ parts: () => [new Uint8Array(length)] }),

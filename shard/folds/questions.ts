@@ -56,10 +56,7 @@ export const FOLD_QUESTIONS = {
       return { settings, version, discardedIn, module: folds.modules.get(settings.fold)?.bytes };
     },
   ),
-  /**
-   * Searches some of a bucket's streams for a state that its next fold would lose. Only asked after
-   * a refusal of command version 23, so every node knows it.
-   */
+  /** Searches some of a bucket's streams for a state that its next fold would lose. */
   only_copy: scanning(toLeader(
     { bucket, next: optional(record(foldSettings)), after: optional(text) },
     record({ key: optional(text), last: optional(text) }),

@@ -20,7 +20,7 @@ function publish(script: Script, key: string, text: string) {
   return script.apply({ type: "publish", key, offset, object, ...described, body: bodyOf(text) });
 }
 
-Deno.test("a body is ignored before command version 24, as 0.12.0 ignores it", () => {
+Deno.test("a body is ignored before command version 24", () => {
   const script = given(SINCE.smallObjects - 1);
   assert.deepEqual(publish(script, "demo/a", "state"), { ok: "condemned" });
   assert.equal(script.state.cold.objects.small.count, 0);

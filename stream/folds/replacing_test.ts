@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
-import { SINCE, versionFor } from "../codec/codec.ts";
-import type { Command, FoldSettings } from "../commands.ts";
+import { SINCE } from "../codec/codec.ts";
+import type { FoldSettings } from "../commands.ts";
 import {
   brief,
   cut,
@@ -282,14 +282,4 @@ Deno.test("new bindings count decimal strings, and old ones once they are replac
   const other = newLog(SINCE.decimalStrings);
   other.bindBucket(TOTALS, 100);
   assert.ok(!hasThem(other), "only the home group of a bucket decides");
-});
-
-Deno.test("only a binding that asks for decimal strings needs their command version", () => {
-  const fold = { type: "fold", key: KEY, body: undefined, ...REPLACE } as const;
-  const bucket = { type: "fold_bucket", bucket: "demo", version: 9, body: undefined } as const;
-  for (const command of [fold, bucket] satisfies Command[]) {
-    const needsIt = (decimalStrings: boolean | undefined) =>
-      versionFor({ ...command, settings: { ...TOTALS, decimalStrings } }) === SINCE.decimalStrings;
-    assert.deepEqual([undefined, false, true].map(needsIt), [false, false, true]);
-  }
 });

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { versionFor } from "../codec/codec.ts";
+import { carriesObject, versionFor } from "../codec/codec.ts";
 import { type Command, COMMANDS } from "../commands.ts";
 import { isDraft } from "../copies/drafts.ts";
 import { COMPACTING_FOLD } from "../folds/folds.ts";
@@ -30,7 +30,11 @@ export function sinceOf(command: Command): number {
 }
 
 function sinceOfFields(command: Command): number {
+  if (carriesObject(command)) return 24;
   switch (command.type) {
+    case "checkpoint":
+    case "drop_checkpoint":
+      return 24;
     case "fail_fold":
       return command.memoryMib === undefined ? 1 : 19;
     case "copy_step":
@@ -53,6 +57,7 @@ function sinceOfFields(command: Command): number {
       return command.input === undefined ? 1 : 6;
     case "fold":
     case "fold_bucket":
+      if (command.settings?.decimalStrings) return 24;
       if ("isHarmless" in command && command.isHarmless) return 23;
       return command.settings?.fold === COMPACTING_FOLD ? 9 : 1;
     case "ack":

@@ -18,7 +18,7 @@ export const DRY_RUN_OBJECT: ObjectName = { number: 0, term: 0, length: 0 };
 
 /**
  * The outcome of a dry run that passes all checks. It is also what applying one returns, because its
- * object's number is barred, and 0.12.0 expects it on the wire.
+ * object's number is barred, and other nodes expect it on the wire.
  */
 const DRY_RUN_PASSED = { ok: "condemned" } as const;
 

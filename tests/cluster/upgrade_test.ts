@@ -73,7 +73,7 @@ await releaseTest(
     withOldCluster(commandOf(folder), {}, async ({ cluster }) => {
       await Load.during(cluster, { streams: 12, readers: 0 }, async (load) => {
         const node = cluster.node(3),
-          advice = /stop all nodes.* first upgrade them all to 0\.12/;
+          advice = /stop all nodes.* first upgrade them all to 0\.13/;
         await node.stop();
         node.command = undefined;
         await node.launch();

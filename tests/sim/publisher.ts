@@ -3,9 +3,7 @@ import type { Clock } from "../../io/mod.ts";
 import type { ShardRuntime } from "../../node/runtime.ts";
 import { StreamSnapshots } from "../../node/streams/stream_snapshots.ts";
 import { RangeRead } from "../../node/streams/streams.ts";
-import type { GroupAccess } from "../../shard/mod.ts";
-import { type AppendStream, SINCE, sliceOf } from "../../stream/mod.ts";
-import { LossyAccess } from "../fixtures/access.ts";
+import { type AppendStream, sliceOf } from "../../stream/mod.ts";
 import { type KnownFork, Published } from "./check/published.ts";
 import { show } from "./check/path_model.ts";
 import { oneOf } from "./plan.ts";
@@ -329,13 +327,7 @@ export class Publisher {
   }
 }
 
-/** Publishes as a node does that hasn't learned of the upgrade yet: each snapshot is an object. */
+/** Publishes each snapshot as an object of its own, as if it were large. */
 function withoutSmallObjects({ access, shard }: ShardRuntime, clock: Clock): StreamSnapshots {
-  const older: GroupAccess = new LossyAccess(access), ask = older.ask.bind(older);
-  older.ask = async (group, question, fields) => {
-    const result = await ask(group, question, fields);
-    const hasVersion = question === "command_version" && "used" in Object(result);
-    return hasVersion ? Object.assign({}, result, { used: SINCE.smallObjects - 1 }) : result;
-  };
-  return new StreamSnapshots(older, clock, shard.cold?.tier);
+  return new StreamSnapshots(access, clock, shard.cold?.tier, undefined, undefined, 0);
 }

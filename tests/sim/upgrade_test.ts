@@ -6,7 +6,6 @@
  */
 
 import assert from "node:assert/strict";
-import { settingsOf } from "../../node/folds/folds.ts";
 import type { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
 import { finishUpgrade } from "../../node/upgrade.ts";
 import { ClusterStage } from "./cluster_stage.ts";
@@ -125,50 +124,6 @@ Deno.test("nodes can be upgraded and downgraded one by one, until an operator fi
   assert.deepEqual(await finish(stage, stage.node(1)), { ...FINISHED, groups: 0 });
   const text = Array.from({ length: seq }, (_, i) => `${i};`).join("");
   for (const node of stage.nodes) assert.equal(await stage.text(node, KEY), text);
-});
-
-Deno.test("a command of the new version is refused until the upgrade is finished", async () => {
-  const stage = await oldCluster();
-  for (const node of stage.nodes) await restart(stage, node);
-  const wanted = {
-    fold: "totals-by-key",
-    storeEvery: 1,
-    trims: false,
-    decimalStrings: true,
-  } as const;
-  const settings = settingsOf(wanted);
-  const command = {
-    type: "fold_bucket",
-    bucket: "alpha",
-    version: 0,
-    settings,
-    body: undefined,
-  } as const;
-  const bind = (node: SimNode) => stage.do(node, ({ access }) => access.submit(0, command));
-  for (const node of stage.nodes) {
-    assert.deepEqual(await bind(node), { refused: "upgrade_unfinished" });
-  }
-  assert.deepEqual(await finish(stage, stage.node(1)), FINISHED);
-  for (const node of stage.nodes) assert.ok("ok" in await bind(node));
-});
-
-Deno.test("a checkpoint is refused until the upgrade is finished, and deletes nothing", async () => {
-  const stage = await oldCluster(), key = "alpha/board", pieces = [Uint8Array.of(1)];
-  await stage.create(stage.node(1), key);
-  await stage.append(stage.node(1), key, "a");
-  const checkpoint = { key, incarnation: undefined, offset: 1, pieces, length: 1 };
-  const described = { contentType: "a/b", digest: "d", isCheckpoint: true };
-  const save = (node: SimNode) =>
-    stage.do(node, ({ snapshots }) => snapshots.publish({ ...checkpoint, ...described }));
-  for (const node of stage.nodes) {
-    await restart(stage, node);
-    assert.deepEqual(await save(node), { refused: "upgrade_unfinished" });
-  }
-  await finish(stage, stage.node(1));
-  for (const node of stage.nodes) {
-    assert.partialDeepStrictEqual(await save(node), { ok: "published" });
-    assert.equal(await stage.text(node, key), "a");
-  }
 });
 
 Deno.test("a new leader promotes a snapshot that became pending under an earlier one", async () => {

@@ -33,18 +33,7 @@ export function isSameFold(one: FoldJson | undefined, other: FoldJson | undefine
  * Replaces or deletes a fold in the target. Only discards the old fold's state if the change needs
  * that, as it did in the source.
  */
-export function changeFold(
-  send: Send,
-  path: string,
-  fold: FoldJson | undefined,
-  module: Uint8Array | undefined,
-): Promise<void> {
-  // A source that doesn't name this setting lacks it, but the target would switch it on.
-  const usual = fold?.builtin === "totals-by-key" ? false : undefined;
-  return submit(send, path, fold && { decimal_strings: usual, ...fold }, module);
-}
-
-async function submit(
+export async function changeFold(
   send: Send,
   path: string,
   fold: FoldJson | undefined,
@@ -57,10 +46,6 @@ async function submit(
   } catch (error) {
     const { cause = error } = error as Error;
     const code = cause instanceof CallError ? cause.code : undefined;
-    // The last release refuses the setting `decimal_strings`, and its bindings lack it anyway.
-    if (code === "invalid_fold" && fold?.decimal_strings === false) {
-      return await submit(send, path, { ...fold, decimal_strings: undefined }, module);
-    }
     if (code !== "fold_state_needed") throw error;
     const headers = { ...call.headers, [STREAM_DISCARD_STATE]: "true" };
     await send(path + query, { ...call, headers });
@@ -68,9 +53,10 @@ async function submit(
 }
 
 function bindingOf(fold: FoldJson, module: Uint8Array | undefined): Call {
-  // A source that doesn't name this setting lacks it, but the target would switch it on.
-  const { builtin, compact, numeric_keys = builtin?.endsWith("-by-key") ? false : undefined } =
-    fold;
+  // A source that doesn't name these settings lacks them, but the target would switch them on.
+  const { builtin, compact } = fold;
+  const { numeric_keys = builtin?.endsWith("-by-key") ? false : undefined } = fold;
+  const { decimal_strings = builtin === "totals-by-key" ? false : undefined } = fold;
   return {
     method: "PUT",
     headers: {
@@ -78,7 +64,7 @@ function bindingOf(fold: FoldJson, module: Uint8Array | undefined): Call {
       [STREAM_REPLACE]: "true",
     },
     body: module ??
-      JSON.stringify({ builtin, compact, numeric_keys, decimal_strings: fold.decimal_strings }),
+      JSON.stringify({ builtin, compact, numeric_keys, decimal_strings }),
   };
 }
 

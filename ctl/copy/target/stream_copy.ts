@@ -64,8 +64,8 @@ export interface StreamCopyOptions {
   readonly retention: RetentionRule;
   /** Called after each write to the target, with the messages that it has stored. */
   readonly onPiece: (piece: Piece) => void;
-  /** Called just before the write that makes a draft visible. It can throw to prevent that. */
-  readonly beforePublishing?: () => Promise<void>;
+  /** Called just before the write that makes a draft visible. */
+  readonly beforePublishing?: () => void;
 }
 
 /** The result of one attempt to copy a stream. */
@@ -342,7 +342,7 @@ export class StreamCopy {
         tail: progress.tail + length,
         closed: more.closed ?? progress.closed,
       };
-      if (isLast && ending?.publish) await this.#options.beforePublishing?.();
+      if (isLast && ending?.publish) this.#options.beforePublishing?.();
       await copy.step(piece, {
         progress: formatProgress(progress),
         note: formatNote(

@@ -63,7 +63,7 @@ class Download:
             length = span[2]
         else:
             body.clear()
-            # Servers up to 0.12.0 don't send it.
+            # A proxy may remove the header.
             length = headers.get("stream-snapshot-length", "")
         total = int(length) if length.isdecimal() else None
         body += response.content

@@ -199,7 +199,7 @@ class Reader[T]:
         try:
             response = await self._get(path, download=Download())
         except UrsulaError as error:
-            # By status, because servers up to 0.12.0 don't have the route.
+            # By status, because a missing stream, or a proxy without this route, has another code.
             if error.status == 404:
                 return None
             raise

@@ -345,7 +345,7 @@ class AsyncStream[T]:
 
     async def delete_checkpoint(self) -> bool:
         """Deletes the checkpoint. Returns False if there was none, also after a retry."""
-        # Servers up to 0.12.0 don't have the route.
+        # A proxy may not have the route.
         with ignoring("snapshot_not_found", "not_found", "bucket_not_found", *GONE):
             await self._connection.send("DELETE", self._paths.below("checkpoint"))
             return True

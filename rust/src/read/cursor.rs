@@ -183,7 +183,7 @@ impl Cursor {
             return Ok(false);
         }
         match self.load_state(call, Resource::Checkpoint).await {
-            // By status, because servers up to 0.12.0 don't have the route.
+            // By status, because a missing stream, or a proxy without this route, has another code.
             Err(error) if error.status() == Some(404) => Ok(false),
             result => result.map(|()| true),
         }

@@ -64,7 +64,7 @@ impl Response {
         self.has(name).then(|| self.position(name)).transpose()
     }
 
-    /// The decoded length of the snapshot. Servers up to 0.12.0 don't send it.
+    /// The decoded length of the snapshot. A proxy may remove the header.
     pub fn snapshot_length(&self) -> Option<usize> {
         self.required("stream-snapshot-length").ok()
     }

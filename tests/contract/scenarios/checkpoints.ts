@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import type { Handler } from "../../proxy.ts";
 import { assertLoads, breakAfter, endAfter, injectEncoded, meter, records } from "../downloads.ts";
-import { dropResponse, pass, refuse } from "../faults.ts";
+import { dropResponse, pass } from "../faults.ts";
 import { anyRequest, type Match, reads, writes } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { OFFSET_ZERO } from "../server.ts";
@@ -196,20 +196,6 @@ export const CHECKPOINTS: Scenario[] = [
     name: "a load of a missing stream fails",
     async run({ client, stream }) {
       await client.start({ op: "read", stream, from: FROM }).fails({ code: "stream_not_found" });
-    },
-  },
-  {
-    name: "on 0.12.0, a load starts at the beginning, and a save fails",
-    async run(context) {
-      const { client, network, server, stream } = context;
-      const [offset = ""] = await server.create(stream, ["a", "b"]);
-      network.inject(({ path }) => path.includes("/checkpoint"), refuse(404, "not_found"));
-      await client.start({ op: "saveCheckpoint", stream, state: "a", offset }).fails({
-        code: "not_found",
-        maybeApplied: false,
-      });
-      assert.equal(await client.run({ op: "deleteCheckpoint", stream }), false);
-      await assertLoads(context, ["a", "b"], FROM);
     },
   },
 ];

@@ -12,15 +12,6 @@ import { type Context, forEach, type Scenario } from "../scenario.ts";
 
 const downloads: Match = ({ method, path }) => method === "GET" && path.includes("/snapshot/");
 
-/** Answers as a server of 0.12.0 does. */
-const oldServer: Handler = async (request, forward) => {
-  const query = request.query.replace(/limit=\d+/, "");
-  const headers = { ...request.headers, "accept-encoding": "identity" };
-  const response = await forward({ ...request, query, headers });
-  const { "stream-snapshot-length": _, ...others } = response.headers;
-  return { ...response, headers: others };
-};
-
 /** Creates a stream with a snapshot, and then the message `b`. Returns the offset after that. */
 async function publish({ server, stream }: Context, state: unknown): Promise<string> {
   const [first, second = ""] = await server.create(stream, ["a", "b"]);
@@ -31,7 +22,6 @@ async function publish({ server, stream }: Context, state: unknown): Promise<str
 const LINKS = {
   "breaks": breakAfter(300_000),
   "ends a body": endAfter(300_000),
-  "leads to 0.12.0, and breaks": breakAfter(300_000, oldServer),
 };
 
 /** The records in the snapshot, and after it. */

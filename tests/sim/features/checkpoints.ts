@@ -54,7 +54,7 @@ export function checkpoints(scene: Scene): Trait {
     if (isWrong) wrongStates.push(state);
     const stream = saver.caller.ursula.stream(history.name);
     const saving = stream.saveCheckpoint(state, history.offsetAfter(count));
-    const isSaved = await unless(/history_limited|upgrade_unfinished/, saving);
+    const isSaved = await unless(/history_limited/, saving);
     const { last } = saver;
     if (isSaved) return void (saver.last = { count, state });
     // An earlier attempt can have been stored.

@@ -18,8 +18,6 @@ export interface FeatureWorld {
   readonly hadWrongClock?: boolean;
   /** Set once a user has deleted a dead-letter stream, whose open letters are then lost. */
   mayLoseLetters?: boolean;
-  /** Whether the cluster has begun with the last release. @default false */
-  readonly wasOlder?: boolean;
   /** The states of all replicas that run, for checks that no request can make. */
   readonly states?: readonly GroupState[];
   /** Ends the run with an error that can't be thrown. */

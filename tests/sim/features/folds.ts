@@ -29,8 +29,7 @@ const NEGLECT_MS_MAX = 4_000;
 export function folds(scene: Scene): Trait {
   const { random } = scene;
   const ofBucket = () => scene.owner.ursula.bucket(BUCKET).fold;
-  scene.kind = withNumericKeys(scene.kind);
-  if (!scene.world.wasOlder) scene.kind = withDecimalStrings(scene.kind);
+  scene.kind = withDecimalStrings(withNumericKeys(scene.kind));
 
   async function bind(target: Settings, fold: Fold, replace = rebuilds): Promise<void> {
     const { isSettled } = target.owner;

@@ -97,7 +97,7 @@ export function messagesForLater(scene: Scene): Trait {
     begin: () => scene.clerk.ursula.bucket(DECISIONS).create(),
     actions: {
       "append for later": appendLater,
-      ...!world.wasOlder && { "decide and close": decideAndClose },
+      "decide and close": decideAndClose,
     },
     audit,
   };

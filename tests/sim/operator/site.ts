@@ -82,10 +82,6 @@ export class Site implements FeatureWorld {
     return this.clock.monotonicMs();
   }
 
-  get wasOlder(): boolean {
-    return this.plan.commandVersion !== undefined;
-  }
-
   /** The machines that should run. */
   get inService(): SimNode[] {
     return this.machines.filter((machine) => !this.retired.has(machine));
