@@ -47,8 +47,8 @@ x-node: &node
 
 services:
   garage:
-    # The tests run this version, which is the latest on conda-forge.
-    image: dxflrs/garage:v2.2.0
+    # The tests run these settings with an older version, the latest on conda-forge.
+    image: dxflrs/garage:v2.6.0
     environment:
       GARAGE_RPC_SECRET: ${GARAGE_RPC_SECRET:?set 64 hex digits}
       GARAGE_ADMIN_TOKEN: &admin-token ${GARAGE_ADMIN_TOKEN:?set a token for the admin API of Garage}
