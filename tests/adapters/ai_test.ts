@@ -1,6 +1,5 @@
 /**
- * `@ursula/adapters/ai` with version 6 of the AI SDK, without a browser. `tests/chat/` runs it with
- * version 7, in React.
+ * `@ursula/adapters/ai` with the AI SDK, without a browser. `tests/chat/` runs it in React.
  */
 
 import assert from "node:assert/strict";
