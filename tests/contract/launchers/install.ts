@@ -8,7 +8,7 @@ import { spawnSync } from "node:child_process";
 import { cached } from "../../cached.ts";
 
 /** This Node is too old for the server, which has to say so. */
-const VERSIONS = { node: "24.24.0", bun: "1.5.0", workerd: "1.20270101.1" };
+const VERSIONS = { node: "24.24.1", bun: "1.5.0", workerd: "1.20270101.1" };
 
 /** Returns the path of a runtime's program. */
 export async function installed(name: keyof typeof VERSIONS): Promise<string> {
