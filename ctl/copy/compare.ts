@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
-import { type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
+import { type CapturedStream, type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
 import { skipping } from "./source/pieces.ts";
 import { isCopyOf, sharedLength } from "./target/plan.ts";
 import { progressOf } from "./target/progress.ts";
-import { checkPolicy } from "./target/retention.ts";
+import { checkPolicy, hasLostMessages } from "./target/retention.ts";
 import { Conflict, type SourceStream } from "./source/source.ts";
 import type { Target } from "./target/target.ts";
 import { ursulaStream } from "./source/ursula_reader.ts";
@@ -35,17 +35,7 @@ export async function compareCopy(
   const isSame = present.tail_position >= tail &&
     await hasSameMessages(source, copy, tail, isExact);
   if (!isSame) throw new Conflict("its messages differ from those in the source");
-  if (checksPolicy) {
-    // Other servers show no sizes and times. Their messages are as old as the copy.
-    const oldest_ms = present.first_position > original.first_position
-      ? present.created_ms
-      : undefined;
-    const description = { tail_position: tail, oldest_ms, ...original };
-    // Nor do they show where messages end, so the copy's boundaries count.
-    const read: SourceStream["read"] = (offset) =>
-      isExact ? source.read(offset) : copy.read(present.first_offset);
-    await checkPolicy({ description, read }, present);
-  }
+  if (checksPolicy) await checkKept(source, isExact, copy, present);
   const isBehind = original.tail_position === undefined
     ? (progress?.offset ?? "") < original.tail_offset
     : tail < original.tail_position;
@@ -58,6 +48,46 @@ export async function compareCopy(
     ? undefined
     : "its retention policy or its fold differ from those in the source, for example because of " +
       "its bucket";
+}
+
+/**
+ * Checks that the target keeps the messages of a copy that its source keeps, without comparing them.
+ *
+ * @throws {Conflict}
+ */
+export async function checkCopy(
+  source: SourceStream,
+  isExact: boolean,
+  target: Target,
+  name: string,
+): Promise<void> {
+  const { stream: present } = await target.describe(name);
+  if (present === null) return;
+  await checkKept(source, isExact, ursulaStream(target.remote, name, present), present);
+}
+
+async function checkKept(
+  source: SourceStream,
+  isExact: boolean,
+  copy: SourceStream,
+  present: CapturedStream,
+): Promise<void> {
+  const original = source.description;
+  // Other servers show no sizes and times. Their messages are as old as the copy.
+  const oldest_ms = present.first_position > original.first_position
+    ? present.created_ms
+    : undefined;
+  const description = { tail_position: progressOf(present)?.tail, oldest_ms, ...original };
+  // Nor do they show where messages end, so the copy's boundaries count.
+  const read: SourceStream["read"] = (offset) =>
+    isExact ? source.read(offset) : copy.read(present.first_offset);
+  await checkPolicy({ description, read }, present);
+  if (!hasLostMessages(present, original)) return;
+  throw new Conflict(
+    "the target has deleted messages that the source keeps; to bring them back, copy only this " +
+      "stream with --overwrite",
+    "deleted",
+  );
 }
 
 /**

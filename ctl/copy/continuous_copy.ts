@@ -1,5 +1,5 @@
 import { inParallel } from "../../client/parallel.ts";
-import type { CopyChanges } from "../../protocol/mod.ts";
+import { bucketOf, type CopyChanges } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError, messageOf } from "../errors.ts";
 import { duration, plural, type Screen } from "../output.ts";
@@ -7,8 +7,10 @@ import { pause } from "../time.ts";
 import { type CopyJob, ServerUnreachable, STREAMS_AT_A_TIME } from "./job.ts";
 import { type Missing, missingText } from "./missing_jobs.ts";
 import { isOutage } from "./remote.ts";
+import { ADVICE } from "./report.ts";
 import type { ServerSource } from "./source/server_source.ts";
 import { FatalCopyError, type Listed } from "./source/source.ts";
+import { StrictBuckets } from "./strict_buckets.ts";
 
 const PAUSE_MS = 500;
 /**
@@ -84,6 +86,9 @@ export class ContinuousCopy {
   /** What has been reported as missing. Each kind gets one warning, because jobs come and go. */
   readonly #missing = new Set<Missing>();
   readonly #failed = new Map<string, Listed>();
+  /** The streams that are stuck because of a policy. They get another visit if that may be gone. */
+  readonly #refused = new Set<string>();
+  readonly #strictBuckets: StrictBuckets;
   #overwrites = false;
   #pending = 0;
   /** When the last complete round (one cycle of finding and copying changes) began. */
@@ -106,6 +111,7 @@ export class ContinuousCopy {
     this.#job = job;
     this.#source = source;
     this.#screen = screen;
+    this.#strictBuckets = new StrictBuckets(job.options);
   }
 
   get lag(): Lag {
@@ -151,7 +157,10 @@ export class ContinuousCopy {
         // have failed over to the target.
         this.#overwrites = false;
         await this.#job.rewindInputs();
-        if (isLast) return await this.#check();
+        if (isLast) {
+          await this.#queueEndangered();
+          return await this.#check();
+        }
         if (isFirst && !cursorDelay.isEmpty) await this.#round();
         if (isFirst && isPair) await this.#warnOfActive();
         await this.#warnOfFailed();
@@ -205,6 +214,19 @@ export class ContinuousCopy {
     for (const text of this.#bucketRemarks.difference(printed)) await this.#screen.note(text);
   }
 
+  /** Queues the streams that a policy of the target may have cut, for a visit that checks that. */
+  async #queueEndangered(): Promise<void> {
+    const job = this.#job, strict = this.#strictBuckets;
+    job.isEnding = true;
+    // A token that is limited to some streams isn't told when their bucket changes.
+    job.options.target.forgetBuckets();
+    strict.noteChanges();
+    await job.retrying(() => strict.check());
+    for (const name of this.#versions.keys()) {
+      if (strict.includes(name) || this.#refused.has(name)) this.#changed.add(name);
+    }
+  }
+
   /**
    * Runs rounds until one finds no new writes. Their requests bypass caches, so such a round proves
    * that nothing is missing in the target.
@@ -230,6 +252,7 @@ export class ContinuousCopy {
     await job.cursorDelay.endRound((names) =>
       this.#visit(names.map((name) => ({ name, version: "" })))
     );
+    await job.retrying(() => this.#strictBuckets.check());
     this.#completeMs = beganMs;
     if (this.#source.isNamed) return;
     const { history } = job;
@@ -278,6 +301,10 @@ export class ContinuousCopy {
       to.streams.map((name) => renaming.sourceOf(name)).filter((name) => name.includes("/")),
     );
     for (const id of to.buckets) target.forgetBucket(id);
+    this.#strictBuckets.noteChanges(to.complete ? to.buckets : undefined);
+    for (const name of to.buckets.length > 0 ? this.#refused : []) {
+      if (to.buckets.includes(bucketOf(renaming.targetOf(name)))) this.#changed.add(name);
+    }
     await this.#readHistory();
   }
 
@@ -352,19 +379,25 @@ export class ContinuousCopy {
     this.#pending = streams.length;
     await inParallel(streams, STREAMS_AT_A_TIME, async (stream) => {
       const { name, version } = stream;
-      const { is, why, remark, missing } = await this.#job.copy(stream, this.#overwrites);
+      const { is, kind, why, remark, missing } = await this.#job.copy(stream, this.#overwrites);
       this.#pending--;
-      for (const known of [this.#changed, this.#versions, this.#failed]) known.delete(name);
+      for (const known of [this.#changed, this.#versions, this.#failed, this.#refused]) {
+        known.delete(name);
+      }
+      if (kind === "policy") this.#refused.add(name);
       if (is === "failed") this.#failed.set(name, stream);
       else if (version || is !== "absent" && is !== "deleted") {
         this.#versions.set(name, version ?? "");
+      }
+      if (is !== "failed" && is !== "absent" && is !== "deleted") {
+        this.#strictBuckets.noteStream(name);
       }
       if (missing !== undefined && !this.#missing.has(missing)) {
         this.#missing.add(missing);
         const what = missingText(missing, [`/${this.#job.options.renaming.targetOf(name)}`]);
         await this.#screen.note(`${what}; going on, but workers could skip or repeat jobs`);
       }
-      const text = why ?? remark;
+      const text = kind === "policy" ? `${why}; ${ADVICE.policy}` : why ?? remark;
       const isNews = text !== this.#problems.get(name)?.text;
       if (text === undefined) return void this.#problems.delete(name);
       this.#problems.set(name, { text, isStuck: why !== undefined });

@@ -11,6 +11,7 @@
  * | `missing_jobs.ts` | finds the jobs that a token keeps from the copy |
  * | `transfers.ts` | stores the state for resuming after an interruption |
  * | `continuous_copy.ts` | repeats the job for streams that change |
+ * | `strict_buckets.ts` | finds the buckets whose streams it has to check at the end |
  * | `source/` | reads a server or a backup; begin with `source.ts` |
  * | `target/` | writes streams, jobs and subscriptions; begin with `plan.ts` and `stream_copy.ts` |
  *
@@ -87,6 +88,11 @@ export class CopyJob {
   beganMs: readonly number[] = [];
   /** Whether a stream of the source has turned out to be a copy from the target. */
   hasReturningStreams = false;
+  /**
+   * Whether `--follow` is in its last rounds. Each visit then checks that the target keeps the
+   * stream's messages.
+   */
+  isEnding = false;
   /** A counter that grows whenever a stream of the source turns out to have new writes. */
   news = 0;
   /**

@@ -59,7 +59,7 @@ export interface SubscriptionOutcome {
  * The advice that is printed for each kind of conflict. It has to be careful, because the target
  * can be a standby with the only good data.
  */
-const ADVICE: Readonly<Record<ConflictKind, string | undefined>> = {
+export const ADVICE: Readonly<Record<ConflictKind, string | undefined>> = {
   other:
     "choose other names; --overwrite would delete all messages that only the target has, in every " +
     "selected stream, so only use it on single streams that you have checked",

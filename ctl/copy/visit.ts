@@ -7,7 +7,7 @@
 import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
-import { compareCopy } from "./compare.ts";
+import { checkCopy, compareCopy } from "./compare.ts";
 import { canCopyAnew } from "./target/folds.ts";
 import type { Names } from "./history.ts";
 import { Inputs } from "./target/inputs.ts";
@@ -24,7 +24,7 @@ import {
 } from "./target/progress.ts";
 import { restorePending } from "./target/pending_snapshots.ts";
 import { type Finding, joinRemarks, type Outcome } from "./report.ts";
-import { checkPolicy } from "./target/retention.ts";
+import { checkPolicy, deletingPolicy, hasLostMessages, isStricter } from "./target/retention.ts";
 import { inputsLostWith, remarkOn, rewind } from "./target/rewind.ts";
 import { lossIn, lossOfOriginal } from "./rollback.ts";
 import {
@@ -166,7 +166,8 @@ export class Visit {
     const { stream: present } = there;
     try {
       if (present && this.#job.rules.isLive) await this.#checkLosses(description, present);
-      const forFold = await this.#planForFold(await this.#plan(opened, there), opened, present);
+      const plan = await this.#planForLoss(await this.#plan(opened, there), opened, present);
+      const forFold = await this.#planForFold(plan, opened, present);
       const outcome = await this.#carryOut(forFold.plan, opened, there);
       return { ...outcome, remark: joinRemarks(outcome.remark, remark ?? forFold.remark) };
     } catch (error) {
@@ -174,8 +175,14 @@ export class Visit {
       // Wake streams only notify a cluster's own workers of new work. So it is normal that they
       // differ between the two sides, and no data is lost.
       if (description.has_wakes && present?.has_wakes) return { is: "absent" };
+      const { target, report } = this.#job.options;
+      // `--overwrite` ends when `--follow` has caught up. If a policy has kept it from replacing the
+      // stream, that policy is still what the operator has to change.
+      if (error.kind === "other" && report.outcomeOf(this.#to)?.kind === "policy") {
+        await checkPolicy(opened, await target.bucketOf(this.#to));
+      }
       if (!this.#overwrites || error.kind === "policy") throw error;
-      const now = await this.#job.options.target.describe(this.#to);
+      const now = await target.describe(this.#to);
       this.#checkUnwritten(now);
       return await this.#carryOut({ is: "replace" }, opened, now);
     }
@@ -221,6 +228,25 @@ export class Visit {
     if (this.#overwrites && !isDone && mayBeAhead) {
       throw new Conflict("it has messages that the source doesn't have");
     }
+    return plan;
+  }
+
+  /** Copies a stream anew if a policy of the target has deleted messages, and no longer does. */
+  async #planForLoss(plan: Plan, source: Opened, present: CapturedStream | null): Promise<Plan> {
+    const { options: { wakes }, rules: { isLive } } = this.#job, { description } = source;
+    if (!isLive || plan.is !== "continue" || !present || !hasLostMessages(present, description)) {
+      return plan;
+    }
+    // Other servers don't show how old or large a stream is, so any such policy may still delete.
+    const stillDeletes = source.isExact
+      ? await deletingPolicy(source, present) !== undefined
+      : isStricter(present, description);
+    if (stillDeletes) return plan;
+    // A snapshot can be from the target's app, so only `--overwrite` discards it.
+    const isHarmless = present.base?.content_type === undefined && !wakes &&
+      canCopyAnew(present, description);
+    if (isHarmless) return { is: "replace" };
+    if (this.#overwrites) throw new Conflict("it lacks messages that the source keeps");
     return plan;
   }
 
@@ -296,10 +322,13 @@ export class Visit {
     if (builds(plan)) checkReplaceable(there);
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
     const planRemark = this.#remarkOnPlan(plan, opened, present, lost);
-    const { rules: { isLive, mirrors }, options: { target, isDry, wouldFollow } } = this.#job;
+    const { rules: { isLive, mirrors }, options: { target, isDry } } = this.#job;
     if (plan.is === "create" && !isDry) await this.#job.buckets.prepare(this.#listed.name);
-    const checksPolicy = isLive && !mirrors && !wouldFollow && plan.is !== "leave";
-    if (checksPolicy) await checkPolicy(opened, await target.bucketOf(this.#to));
+    const checksPolicy = isLive && plan.is !== "leave";
+    // `--follow` never stops updating a copy, because its newest messages matter most in a failover.
+    if (checksPolicy && (!mirrors || isFirstCopy(plan, opened, present))) {
+      await checkPolicy(opened, await target.bucketOf(this.#to));
+    }
     if (isDry) return await this.#dryRun(plan, opened, present, planRemark);
     const options = await this.#optionsFor(plan, opened, present);
     const inputs = await this.#prepareInputs(plan, options.source, present);
@@ -318,7 +347,11 @@ export class Visit {
     const is = effectOf(plan, description);
     const held = hasHeldMessages ? description.messages_for_later : 0;
     const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark, missing };
-    if (mirrors) return outcome;
+    if (mirrors) {
+      const isDue = this.#job.isEnding || present !== null && hasLostMessages(present, description);
+      if (checksPolicy && isDue) await checkCopy(options.source, opened.isExact, target, this.#to);
+      return outcome;
+    }
     // Check again, because messages age during a copy, and a token may not see the bucket.
     const compared = await this.#compare(options.source, outcome, checksPolicy);
     // Without the jobs that hold them up, pending snapshots would delete the restored messages.
@@ -559,6 +592,13 @@ export class Visit {
 /** Whether a plan writes the stream from its start. */
 function builds(plan: Plan): boolean {
   return plan.is === "create" || plan.is === "replace";
+}
+
+/** Whether a plan gives the target a stream that it has no earlier version of. */
+function isFirstCopy(plan: Plan, source: Opened, present: CapturedStream | null): boolean {
+  if (!builds(plan)) return false;
+  return present === null || progressOf(present)?.origin !== source.origin &&
+      sharedLength(source.description, present) === undefined;
 }
 
 /** Returns what a plan does to the messages of the target's stream. */

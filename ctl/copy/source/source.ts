@@ -136,7 +136,8 @@ export class Conflict extends CliError {
  * - `other`: the target has an unrelated stream
  * - `diverged`: its stream may have the only copy of some messages
  * - `written`: another client is writing to its stream
- * - `deleted`, `erased`: the target, or the source of a failback, has deleted its copy
+ * - `deleted`, `erased`: the target, or the source of a failback, has deleted its copy, or
+ *   messages of it
  * - `policy`: the target's bucket deletes messages that the source keeps, also with `--overwrite`
  */
 export type ConflictKind = "other" | "diverged" | "written" | "deleted" | "erased" | "policy";

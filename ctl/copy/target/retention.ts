@@ -4,9 +4,13 @@
  * @module
  */
 
-import { type CopiedSettings, EXEMPT } from "../../../protocol/mod.ts";
+import { type CapturedStream, type CopiedSettings, EXEMPT } from "../../../protocol/mod.ts";
 import { isJsonType } from "../source/pieces.ts";
 import { Conflict, type SourceDescription, type SourceStream } from "../source/source.ts";
+import { isCopyOf } from "./plan.ts";
+
+/** How far the target's clock may be ahead of this machine's. */
+const CLOCK_SKEW_MS = 60_000;
 
 /**
  * - `source`: use the source's limits
@@ -92,24 +96,60 @@ export async function isTrimmedBy(
 }
 
 /**
- * Refuses a copy from a running server that loses messages to a policy which its source lacks.
+ * Returns the name of a policy that deletes messages of a stream, and that its source lacks.
  *
  * @param target the settings of the target's bucket, or of the finished copy
- * @throws {Conflict}
  */
-export async function checkPolicy(stream: Candidate, target: CopiedSettings): Promise<void> {
+export async function deletingPolicy(
+  stream: Candidate,
+  target: CopiedSettings,
+): Promise<string | undefined> {
   const source = stream.description;
   if (source.has_wakes) return;
   const added = (name: keyof Limits): number | undefined =>
     source[name] === undefined ? target[name] : undefined;
   const limits = { max_age: added("max_age"), max_bytes: added("max_bytes") };
   const limit = await deletingLimit(stream, limits, "drop");
-  const policy = limit
-    ? { max_age: "maximum age", max_bytes: "maximum size" }[limit]
-    : await isTrimmedBy(stream, target, "source") && "fold with trim";
-  if (!policy) return;
+  if (limit) return { max_age: "maximum age", max_bytes: "maximum size" }[limit];
+  return await isTrimmedBy(stream, target, "source") ? "fold with trim" : undefined;
+}
+
+/**
+ * Refuses a copy from a running server that has a {@linkcode deletingPolicy}.
+ *
+ * @throws {Conflict}
+ */
+export async function checkPolicy(stream: Candidate, target: CopiedSettings): Promise<void> {
+  const policy = await deletingPolicy(stream, target);
+  if (policy === undefined) return;
   throw new Conflict(
     `the target bucket's ${policy} deletes messages that the source keeps`,
     "policy",
   );
+}
+
+/**
+ * Whether a bucket can have a {@linkcode deletingPolicy} for streams from the bucket `source`. A
+ * lower limit doesn't count, because each copy then gets the source's limit as its own.
+ */
+export function isStricter(target: CopiedSettings, source: CopiedSettings): boolean {
+  return target.max_age !== undefined && source.max_age === undefined ||
+    target.max_bytes !== undefined && source.max_bytes === undefined ||
+    target.fold?.trim === true && source.fold === undefined;
+}
+
+/**
+ * Whether the target has deleted messages of a copy that the source keeps. That stays so after the
+ * policy is gone. If the source's own policy is at work, either side can be ahead in deleting.
+ */
+export function hasLostMessages(copy: CapturedStream, source: SourceDescription): boolean {
+  const { first_position, tail_position = Infinity, oldest_ms = 0, base, fold } = source;
+  const { max_age = EXEMPT.max_age, max_bytes = EXEMPT.max_bytes } = source;
+  const kept = base?.content_type === undefined ? first_position : base.position;
+  if (copy.first_position <= Math.max(first_position, kept) || source.has_wakes) return false;
+  // After a failback, the target's stream is the original, and its own app has deleted them.
+  if (!isCopyOf(copy, source) || isCopyOf(source, copy)) return false;
+  const mayAge = max_age !== EXEMPT.max_age &&
+    (first_position > 0 || oldest_ms + max_age * 1_000 <= Date.now() + CLOCK_SKEW_MS);
+  return !fold?.trim && !mayAge && (max_bytes === EXEMPT.max_bytes || tail_position <= max_bytes);
 }

@@ -101,6 +101,11 @@ export class Target {
     this.#buckets.delete(id);
   }
 
+  /** Evicts the cached settings of all buckets. */
+  forgetBuckets(): void {
+    this.#buckets.clear();
+  }
+
   /**
    * Gives a bucket the settings of the source's bucket.
    *
