@@ -23,6 +23,7 @@ export interface CopiesPlan extends OperatorPlan {
     | "outputs"
     | "recoveries"
     | "repairs"
+    | "policies"
     | "walk";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
@@ -51,8 +52,6 @@ export function drawCopiesPlan(random: SimRandom, nodes?: number): CopiesPlan {
     ...strain === "large" && random.below(3) === 1 && { story: "forks" as const },
   };
   if (strain === "full" || random.chance(0.6)) return plan;
-  return {
-    ...plan,
-    story: oneOf(random, ["creates", "outputs", "recoveries", "repairs"] as const),
-  };
+  const story = oneOf(random, ["creates", "outputs", "recoveries", "repairs"] as const);
+  return { ...plan, story: random.chance(0.2) ? "policies" : story };
 }

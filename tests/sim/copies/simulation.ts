@@ -14,6 +14,7 @@ import { createsStory } from "./creates.ts";
 import { forksStory } from "./forks.ts";
 import { outputsStory } from "./outputs.ts";
 import { type CopiesPlan, drawCopiesPlan } from "./plan.ts";
+import { policiesStory } from "./policies.ts";
 import { recoveriesStory } from "./recoveries.ts";
 import { repairsStory } from "./repairs.ts";
 import { restoreStory } from "./restore.ts";
@@ -30,6 +31,7 @@ const STORIES = {
   outputs: outputsStory,
   recoveries: recoveriesStory,
   repairs: repairsStory,
+  policies: policiesStory,
   walk: walkStory,
 };
 const RUN_MS_MAX = 300_000;

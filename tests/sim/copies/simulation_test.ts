@@ -12,7 +12,7 @@ for (const seed of [1, 2, 12, 13, 18, 24, 27, 34, 49, 7005, 7075]) {
   });
 }
 
-for (const story of ["creates", "outputs", "recoveries", "repairs"] as const) {
+for (const story of ["creates", "outputs", "recoveries", "repairs", "policies"] as const) {
   Deno.test(`the story "${story}" keeps its promises`, async () => {
     for (const seed of [1, 2, 3]) assert.ifError((await simulateCopies(seed, { story })).failure);
   });
