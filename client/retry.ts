@@ -41,5 +41,5 @@ export function backoffMs(retries: number, maxMs: number = BACKOFF_MS_MAX): numb
 export function retryAfterMs(value: string | null | undefined): number {
   if (!value) return 0;
   const ms = Number(value) * 1000 || Date.parse(value) - Date.now() || 0;
-  return Math.min(ms, RETRY_AFTER_MS_MAX);
+  return Math.min(Math.max(ms, 0), RETRY_AFTER_MS_MAX);
 }

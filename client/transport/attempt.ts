@@ -41,6 +41,11 @@ export class Attempt {
   failure: unknown;
   /** Whether it was in a multi-write with an unknown outcome, before it was sent alone. */
   wasInLostWrite = false;
+  /**
+   * The backoff after a `Retry-After`, once it is drawn. The writes of a multi-write share this
+   * object, so that they return in one request, and don't add load to a server that is busy.
+   */
+  backoff: { ms?: number } = {};
   /** Whether nobody needs its response any more. */
   isDropped = false;
   /** Tells its multi-write that it was dropped. */

@@ -54,9 +54,9 @@ export class RetryBudget {
     return !!this.#request.once || this.#spentMs >= this.#retryMs;
   }
 
-  /** Whether there is time for a retry after this delay. */
-  allows(delayMs: number): boolean {
-    return this.#spentMs + delayMs <= this.#retryMs;
+  /** The longest delay after which there is time for a retry. Negative if there is none. */
+  get leftMs(): number {
+    return this.#retryMs - this.#spentMs;
   }
 
   /** Counts time that the request has spent elsewhere. */

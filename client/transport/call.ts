@@ -117,7 +117,7 @@ export class Call<T> {
     this.#open.push(attempt);
     this.#dropAllBut(silenceMs ? 1 : OPEN_ATTEMPTS_MAX);
 
-    if (once && this.#author?.acceptedToken && this.#budget.allows(1)) {
+    if (once && this.#author?.acceptedToken && this.#budget.leftMs >= 1) {
       const early = await this.#budget.waitForToken(this.#results());
       if (early instanceof Attempt) return early;
       // Nothing was sent, so a token function that hangs can be called again.
@@ -193,14 +193,16 @@ export class Call<T> {
     }
     nodes.failOver(attempt.node);
     const askedMs = retryAfterMs(attempt.response?.headers.get("retry-after"));
-    const delayMs = Math.max(backoffMs(this.#attemptCount - 1), askedMs);
-    if (!this.#budget.allows(delayMs) || (once && this.#maybeApplied)) {
+    const drawnMs = backoffMs(this.#attemptCount - 1), { leftMs } = this.#budget;
+    const ownMs = askedMs > 0 ? attempt.backoff.ms ??= drawnMs : drawnMs;
+    if (Math.max(ownMs, askedMs) > leftMs || (once && this.#maybeApplied)) {
       const isOutage = this.#connection.isEstablished && !isRetryable(error);
       throw this.#giveUp(isOutage ? unreachableError(attempt, error) : error);
     }
     if (this.#attemptCount < nodes.urls.length) return 0;
     onWait?.(error);
-    return delayMs;
+    // Many clients get the same `Retry-After`, and only the backoff keeps them from returning together.
+    return Math.min(askedMs + ownMs, leftMs);
   }
 
   #canRetry(attempt: Attempt, { kind, error }: AttemptFailure): boolean {

@@ -95,7 +95,9 @@ export class MultiWrite {
     this.#route = options.route;
     this.#health = options.route.health;
     this.#open = new Set(options.writes);
+    const backoff = {};
     for (const write of options.writes) {
+      write.attempt.backoff = backoff;
       write.attempt.stage = "sent";
       write.attempt.onDrop = () => this.#detach(write);
     }

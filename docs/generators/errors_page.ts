@@ -44,7 +44,8 @@ export function errorsPage(): string {
     '{ "error": { "code": "stream_not_found", "message": "the stream does not exist; …" } }',
     "```",
     "",
-    "After 408, 429 and 503, wait for the seconds in `Retry-After`, if any, and retry. Most " +
+    "After 408, 429 and 503, wait for the seconds in `Retry-After`, if any, plus a random " +
+    "backoff, and retry. Most " +
     "other errors persist until the request or the stream changes. After `outcome_unknown` and " +
     "`internal`, a write may have been applied. Releases can add codes, so handle unknown ones " +
     "by their status. In TypeScript, the codes are the type `ServerErrorCode` of " +

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import json
 from collections.abc import AsyncIterator
 from datetime import timedelta
 from types import SimpleNamespace
@@ -118,3 +119,27 @@ async def test_a_loop_that_awaits_each_append_skips_the_timer(
             append.cancel()
         await asyncio.wait(both)
         assert await content(other) == ([{"n": 1}] if skips else [])
+
+
+async def test_refused_items_share_the_backoff_that_they_add_to_retry_after(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    pauses: list[float] = []
+
+    async def sleep(seconds: float) -> None:
+        pauses.append(seconds)
+
+    def respond(request: httpx.Request) -> httpx.Response:
+        assert request.url.path == "/__ursula/writes"
+        error = json.dumps({"error": {"code": "overloaded", "message": "busy"}})
+        refusal = {"status": 503, "headers": {"retry-after": "1"}, "body": error}
+        result = {"status": 201, "headers": {"stream-next-offset": "0"}} if pauses else refusal
+        count = len(json.loads(request.content.partition(b"\n")[0]))
+        lines = "".join(json.dumps({"item": item, **result}) + "\n" for item in range(count))
+        return httpx.Response(200, headers={"content-type": "application/x-ndjson"}, text=lines)
+
+    monkeypatch.setattr("ursula._connection.sleep", sleep)
+    async with AsyncUrsula("http://127.0.0.1", transport=httpx.MockTransport(respond)) as ursula:
+        await asyncio.gather(*(ursula.stream(f"demo/{n}").create() for n in range(20)))
+    assert (len(pauses), len(set(pauses))) == (20, 1)
+    assert 1 < pauses[0] <= 1.2

@@ -162,6 +162,7 @@ class Connection:
                 sent["cache-control"] = "no-cache"
             request = Request(method, self._urls[node], target, sent, body, silence, poll)
             needs_token = bool(self.token) and "authorization" not in request.headers
+            asked = 0.0
             try:
                 token = await tokens.next(silence) if needs_token else ""
                 # It is sent even without a token, since the server may need none.
@@ -221,7 +222,7 @@ class Connection:
                             continue
                 if error.status == 403 and isinstance(self.token, AsyncCachedToken):
                     self.token._renew(token)
-                pause = max(_backoff(count), retry_after(response))
+                pause, asked = _backoff(count, request.jitter), max(retry_after(response), 0)
             maybe_applied = error.maybe_applied = maybe_applied or error.maybe_applied
             if not error.is_transient:
                 raise error
@@ -234,16 +235,18 @@ class Connection:
                 started = max(started, download.advanced_at)
             # The requests and writes of an author don't take turns at waiting for a token.
             since = min(started, author.since) if author and author.since else started
-            if time.monotonic() + pause > since + retry_for:
+            left = since + retry_for - time.monotonic()
+            if max(pause, asked) > left:
                 raise error if keeps_token_error else unwrap_token_error(error)
             if on_wait:
                 await on_wait(error)
-            await sleep(pause)
+            # Many clients get the same Retry-After, and only the backoff spreads their retries.
+            await sleep(min(asked + pause, left))
         raise AssertionError
 
 
-def _backoff(attempt: int) -> float:
-    return random.random() * min(PAUSE * 2.0 ** min(attempt, 10), PAUSE_MAX)
+def _backoff(attempt: int, jitter: float | None = None) -> float:
+    return (jitter or random.random()) * min(PAUSE * 2.0 ** min(attempt, 10), PAUSE_MAX)
 
 
 def _base_url(url: str) -> str:

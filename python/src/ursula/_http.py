@@ -47,6 +47,8 @@ class Request:
     """How many seconds the server may also wait for new messages."""
     received: Callable[[], Response] | None = None
     """Set once the response has begun. Returns what has arrived, even if the rest never does."""
+    jitter: float | None = None
+    """The random factor of the backoff after a refusal. The items of a multi-write share one."""
 
     @property
     def url(self) -> str:

@@ -1,6 +1,7 @@
 """One request with the writes of many streams. `docs/http-api.md` has the format."""
 
 import json
+import random
 import re
 from asyncio import Future
 from collections.abc import Callable, Iterator
@@ -55,6 +56,10 @@ class MultiWrite:
         self._on_results = on_results
         self._unanswered = dict(enumerate(items))
         self._rest = b""
+        # Refused items return in one request, so that they don't add load to a busy server.
+        jitter = random.random()
+        for item in items:
+            item.request.jitter = jitter
 
     async def send(self, transport: Transport) -> bool:
         """Settles all items. Returns False if single requests might work better."""

@@ -209,7 +209,8 @@ impl<'a> Call<'a> {
         }
         let rounds = (self.failures / nodes.len()).min(10);
         let ceiling = BACKOFF_MAX.min(BACKOFF_MIN * (1 << rounds));
-        let pause = ceiling.mul_f64(fastrand::f64()).max(error.0.retry_after);
+        // Many clients get the same `Retry-After`, and only the backoff spreads their retries.
+        let pause = error.0.retry_after + ceiling.mul_f64(fastrand::f64());
         // Writes don't take turns at waiting for a token.
         let waiting = self.author.as_ref().filter(|author| author.is_waiting());
         let since = waiting.and_then(|author| author.waiting_since()).unwrap_or(self.started);

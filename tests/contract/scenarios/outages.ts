@@ -1,10 +1,11 @@
 /** A connected reader outlasts outages and says why it waits. A refusal that will last ends it. */
 
+import assert from "node:assert/strict";
 import { dropRequest, pass, refuse, withToken } from "../faults.ts";
 import { anyRequest } from "../network.ts";
 import { assertKeepsTrying, OUTAGE_KINDS } from "../outage.ts";
 import { assertStillReading, READER_KINDS } from "../readers.ts";
-import { forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
+import { forEach, numbered, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
 import { TOKENS } from "../server.ts";
 
 const REFUSALS = {
@@ -79,6 +80,28 @@ export const OUTAGES: Scenario[] = [
         code: "unreachable",
         maybeApplied: false,
       });
+    },
+  },
+  {
+    // The third backoff is up to 800 ms, so all 16 are below 200 ms in one of 4 billion runs. A busy
+    // machine only makes a wait longer.
+    name: "requests that get the same Retry-After don't all return after exactly that time",
+    async run({ client, network, server, bucket }) {
+      const buckets = numbered(`${bucket}-`, 16), waitsMs: number[] = [];
+      for (const id of buckets) {
+        await server.createBucket(id);
+        let refusedMs: number | undefined, refusals = 0;
+        network.inject(({ path }) => path.split("/")[1] === id, async (request, forward) => {
+          waitsMs.push(performance.now() - (refusedMs ?? Infinity));
+          if (++refusals > 3) return forward(request);
+          const refusal = await refuse(503, "overloaded")(request, forward);
+          refusedMs = performance.now();
+          return { ...refusal, headers: { ...refusal.headers, "retry-after": "1" } };
+        });
+      }
+      await Promise.all(buckets.map((id) => client.run({ op: "list", bucket: id })));
+      const longestMs = Math.max(...waitsMs);
+      assert.ok(longestMs >= 1_200, `the longest wait was ${longestMs} ms`);
     },
   },
 ];
