@@ -4,6 +4,7 @@
  * @module
  */
 
+import { COMMAND_VERSION_MIN } from "../stream/mod.ts";
 import { PEER_PROTOCOL_OLDEST, PEER_PROTOCOL_VERSION } from "./bounds.ts";
 import type { Hello } from "./handshake.ts";
 import type { Versions } from "./types.ts";
@@ -46,6 +47,11 @@ export class Refusal extends Error {
 /** The peer protocol versions that this release supports. */
 export const PROTOCOLS: Versions = { min: PEER_PROTOCOL_OLDEST, max: PEER_PROTOCOL_VERSION };
 
+/** What to do about a node that is older than the last release. */
+const SKIPPED_RELEASE =
+  "stop all nodes and start them with this release, or roll this node back, " +
+  "and first upgrade them all to 0.13.0, one release at a time, and finish that upgrade";
+
 /** The version of the protocol between two nodes: the newest one that both support. */
 export function commonProtocol(own: Versions = PROTOCOLS, other: Versions = PROTOCOLS): number {
   return Math.min(own.max, other.max);
@@ -54,8 +60,7 @@ export function commonProtocol(own: Versions = PROTOCOLS, other: Versions = PROT
 /** Returns the refusal for two nodes that have no protocol version in common. */
 export function protocolRefusal(other: Versions, own: Versions): Refusal {
   const advice = other.max < own.min
-    ? "stop all nodes and start them with this release, or roll this node back, and first upgrade " +
-      "them all to 0.13.0, one release at a time, and finish that upgrade"
+    ? SKIPPED_RELEASE
     : "upgrade this node (you can't skip releases while the cluster runs)";
   const detail = `speaks ${listed(other)} of the peer protocol, but this node speaks ` +
     `${listed(own)}; ${advice}`;
@@ -116,6 +121,12 @@ export function mismatchOf(own: Hello, hello: Hello): Refusal | undefined {
     return new Refusal("groups", detail);
   }
   const [ours, theirs] = [own.commandVersions, other.commandVersions];
+  // Releases can share a protocol version. Once the cluster uses a newer command version than the
+  // last release's, this node can't be rolled back, so the advice below applies.
+  if (ours.min === COMMAND_VERSION_MIN && theirs.max < ours.min) {
+    const detail = `supports command ${listed(theirs)}, but this node needs version ${ours.min}`;
+    return new Refusal("commands", `${detail}; ${SKIPPED_RELEASE}`);
+  }
   if (!overlap(theirs, ours)) {
     const detail = theirs.max < ours.min
       ? `can't read the cluster's data: it supports command ${listed(theirs)}, but the cluster ` +

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import type { Connection } from "../io/mod.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../stream/mod.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
 import { PEER_PROTOCOL_VERSION } from "./bounds.ts";
 import { PROTOCOLS, Refusal } from "./compatibility.ts";
@@ -64,6 +65,12 @@ Deno.test("both nodes log the reason when they belong to different clusters", as
       { commandVersions: { min: 3, max: 4 } },
       /uses command version 3, but this node only supports versions 1 to 2; upgrade this node/,
       /can't read .* command versions 1 to 2, but the cluster uses version 3; upgrade that node/,
+    ],
+    [
+      { commandVersions: { min: COMMAND_VERSION_MIN, max: COMMAND_VERSION } },
+      { commandVersions: { min: 1, max: COMMAND_VERSION_MIN - 1 } },
+      /supports command versions 1 to \d+, but this node needs version \d+; stop all nodes .*, or roll/,
+      /uses command version \d+, but this node only supports .*; upgrade this node/,
     ],
     [
       { protocols: { min: 3, max: 4 } },
