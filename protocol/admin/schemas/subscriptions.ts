@@ -79,7 +79,7 @@ export const EVENTS_RETRIED = named(
     events: integer("Events that workers get again, or that are discarded."),
     gone: integer("Events that don't exist any more, or wait already."),
     resolved: optional(
-      integer("Dead letters that were resolved before. Absent during an upgrade."),
+      integer("Dead letters that were resolved before."),
     ),
     ...PAGE,
   }),
