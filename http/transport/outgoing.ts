@@ -82,6 +82,7 @@ export class Outgoing {
   readonly #refCounts = new Map<Uint8Array | ArrayBufferLike, number>();
   readonly #named = new Map<string, { readonly bytes: Uint8Array; holders: number }>();
   #timer: Timer | undefined;
+  #isClosed = false;
 
   constructor(
     clock: Clock,
@@ -296,7 +297,7 @@ export class Outgoing {
    * @param cost the work, as the number of bytes that could be copied and sent in the same time
    */
   turn(cost: number): Promise<void> | undefined {
-    return this.#turns.turn(cost);
+    return this.#isClosed ? undefined : this.#turns.turn(cost);
   }
 
   /**
@@ -345,8 +346,11 @@ export class Outgoing {
     return body.stream;
   }
 
+  /** Breaks off the bodies that still need the node. An app can go on reading those in memory. */
   close(): void {
+    this.#isClosed = true;
     this.#timer?.cancel();
+    for (const body of this.#underWay) body.stop();
   }
 
   #schedule(): void {
@@ -385,6 +389,7 @@ class OutgoingBody implements BodySource {
   /** Whether the runtime has taken a part since the last check. */
   #hasMoved = true;
   #isFetching = false;
+  #isStopped = false;
 
   /**
    * @param onEnd called if the body ends early
@@ -426,10 +431,17 @@ class OutgoingBody implements BodySource {
     this.#break(new Error("the client stopped reading"));
   }
 
+  /** From now on, the body fails instead of waiting for a part, which might never come. */
+  stop(): void {
+    this.#isStopped = true;
+    if (this.#isFetching) this.#break(new Error("the server stops"));
+  }
+
   #pull(): Promise<void> | void {
     const next = this.#next();
     if (!(next instanceof Promise)) return this.#give(next);
     this.#isFetching = true;
+    if (this.#isStopped) this.stop();
     return next.then((piece) => this.#give(piece), (reason) => this.#break(reason));
   }
 

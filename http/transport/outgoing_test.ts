@@ -234,3 +234,15 @@ Deno.test("on Deno, a body counts while its client is slow, but not once it has 
 Deno.test("with HTTP/2, a body only counts until Deno has taken it", async () => {
   assert.equal((await takenByDeno({})).outgoing.bytes, 0);
 });
+
+Deno.test("close() fails a body that waits for a part, but not one in memory", async () => {
+  const outgoing = new Outgoing(new SimClock(), 1 << 30), bytes = new Uint8Array(8 << 20);
+  const never = () => outgoing.stream(0, () => new Promise(() => {}), 0);
+  const [waiting, later, held] = [never().getReader().read(), never(), outgoing.body(bytes)];
+  await new Promise((resolve) => setTimeout(resolve));
+  outgoing.close();
+  await assert.rejects(waiting, /the server stops/);
+  await assert.rejects(later.getReader().read(), /the server stops/);
+  assert.equal((await new Response(held).bytes()).length, bytes.length);
+  assert.equal(outgoing.bytes, 0);
+});

@@ -182,10 +182,15 @@ export class StalledClients {
     this.#disconnect(this.#clients.get(body), fail);
   }
 
+  /** Disconnects the clients of unfinished bodies. The end of the process would look like theirs. */
   close(): void {
+    for (const { source, client } of this.#watched.values()) {
+      if (source !== undefined) this.#disconnect(client, () => {});
+    }
     this.#isClosed = true;
-    this.#soonTimer?.cancel();
     this.#gatherTimer?.cancel();
+    if (this.#stalled.length > 0) this.#closeStalled();
+    this.#soonTimer?.cancel();
     this.#checkTimer?.cancel();
   }
 
@@ -241,7 +246,7 @@ export class StalledClients {
 
   #disconnect(client: Client | undefined, fail: () => void): void {
     if (client?.response !== undefined) abortResponse(client.response);
-    if (client === undefined || !this.#canClose(client)) return fail();
+    if (client === undefined || !this.#canClose(client) || this.#isClosed) return fail();
     // Failing the body isn't enough, because Deno doesn't poll it while the client reads nothing, and
     // closes the connection normally, which HTTP/1.0 takes for the end of the body.
     this.#stalled.push({ remote: client.remote, fail });
@@ -260,7 +265,9 @@ export class StalledClients {
     }
     // Fail the bodies only after a delay, during which Deno itself ends the bodies whose
     // connections were closed.
-    this.#clock.setTimer(GATHER_MS, () => stalled.forEach(({ fail }) => fail()));
+    if (!this.#isClosed) {
+      this.#clock.setTimer(GATHER_MS, () => stalled.forEach(({ fail }) => fail()));
+    }
   }
 }
 

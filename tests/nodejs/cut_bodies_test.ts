@@ -216,6 +216,12 @@ for (const [runtime, command] of Object.entries({ Node: await onNode(), Deno: ON
       await assertAllFail(server.url, transports, lossOfObjects(dataDir, true));
     });
 
+    cutTest(`on ${runtime}, a body over ${listener} fails if the server stops`, async () => {
+      await using server = await startServer({ command, dataDir: await givenData(), args });
+      const happen = () => server.stop();
+      await assertAllFail(server.url, transports, { happen, isEndOfServer: true, canReset: true });
+    });
+
     cutTest(`on ${runtime}, a body over ${listener} fails if the server is killed`, async () => {
       await using server = await startServer({ command, dataDir: await givenData(), args });
       // Deno doesn't tell the version of a request.
@@ -233,4 +239,17 @@ cutTest("a body of a mounted node fails if cold storage loses it", async () => {
   await using app = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, node.fetch);
   const url = `http://127.0.0.1:${app.addr.port}`;
   await assertAllFail(url, ["HTTP/1.0 from nginx", "HTTP/1.1"], lossOfObjects(dataDir, false));
+});
+
+cutTest("a body of a mounted node fails if it still needs the node when that closes", async () => {
+  const node = await createNode({
+    dataDir: await givenData(),
+    cores: 1,
+    raftGroupCount: 1,
+    logLevel: "error",
+  });
+  await using _closed = { [Symbol.asyncDispose]: () => node.close() };
+  await using app = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, node.fetch);
+  const cause = { happen: () => node.close(), isEndOfServer: false, canReset: false };
+  await assertAllFail(`http://127.0.0.1:${app.addr.port}`, ["HTTP/1.1"], cause);
 });

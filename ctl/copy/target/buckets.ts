@@ -137,7 +137,7 @@ export class BucketCopy {
     const remark = joinRemarks(
       policies.length > 0
         ? `${reason}, so it doesn't get the source's ${LIST.format(policies)}; ` +
-          "set them with ursulactl retain, if they suit all its streams"
+          "if that suits all its streams, set it with ursulactl retain"
         : undefined,
       differences.includes("fold")
         ? "it keeps another fold than in the source, which its new streams will use; see docs/folds.md#change-a-fold"
