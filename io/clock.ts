@@ -27,6 +27,7 @@ const POLL_WAIT_MS_MAX = 16;
 
 export class SystemClock implements Clock {
   #timers = new Set<SystemTimer>();
+  #deferredFirst: (() => void)[] = [];
   #deferred: (() => void)[] = [];
   #deferredLast: (() => void)[] = [];
   #scheduled = false;
@@ -74,6 +75,12 @@ export class SystemClock implements Clock {
     this.#schedule();
   }
 
+  deferFirst(callback: () => void): void {
+    if (this.#closed) return;
+    this.#deferredFirst.push(callback);
+    this.#schedule();
+  }
+
   afterIo(callback: () => void): void {
     let left = TURNS_PER_POLL, untilMs: number | undefined;
     const turn = (): void => {
@@ -90,6 +97,7 @@ export class SystemClock implements Clock {
   /** Cancels all callbacks and accepts no new ones, so that the process can end. */
   close(): void {
     this.#closed = true;
+    this.#deferredFirst = [];
     this.#deferred = [];
     this.#deferredLast = [];
     for (const timer of this.#timers) timer.cancel();
@@ -102,15 +110,18 @@ export class SystemClock implements Clock {
   }
 
   readonly #runDeferred = (): void => {
-    const callbacks = this.#deferred;
-    this.#deferred = [];
-    for (const callback of callbacks) if (!this.#closed) callback();
+    this.#run(this.#deferredFirst);
+    this.#run(this.#deferred);
     this.#scheduled = false;
-    if (this.#deferred.length > 0) this.#schedule();
-    const last = this.#deferredLast;
-    this.#deferredLast = [];
-    for (const callback of last) if (!this.#closed) callback();
+    if (this.#deferredFirst.length + this.#deferred.length > 0) this.#schedule();
+    this.#run(this.#deferredLast);
   };
+
+  /** Empties a list and runs its callbacks. Those that they add stay in it. */
+  #run(callbacks: (() => void)[]): void {
+    if (callbacks.length === 0) return;
+    for (const callback of callbacks.splice(0)) if (!this.#closed) callback();
+  }
 }
 
 class SystemTimer implements Timer {

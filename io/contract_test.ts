@@ -236,6 +236,18 @@ for (const [name, run] of [["SystemClock", onRealClock], ["SimClock", onSimClock
       assert.deepEqual(seen, ["turn", "last", "last of all", "of the next turn"]);
     }));
 
+  Deno.test(`${name}: what deferFirst() defers runs before an earlier deferLast()`, () =>
+    run(async (clock, wait) => {
+      const seen: string[] = [];
+      clock.deferFirst(() => {
+        seen.push("first");
+        clock.defer(() => seen.push("turn"));
+      });
+      clock.deferLast(() => seen.push("last"));
+      await wait(5);
+      assert.deepEqual(seen, ["first", "turn", "last"]);
+    }));
+
   Deno.test(`${name}: afterIo() runs after the deferred callbacks of this turn`, () =>
     run(async (clock, wait) => {
       const seen: string[] = [];
@@ -286,6 +298,7 @@ Deno.test("SystemClock.close() cancels all callbacks", async () => {
   clock.setTimer(60_000, () => assert.fail("closed"));
   clock.setTimer(2 ** 33, () => assert.fail("not for three months"));
   clock.defer(() => assert.fail("closed"));
+  clock.deferFirst(() => assert.fail("closed"));
   clock.deferLast(() => assert.fail("closed"));
   clock.afterIo(() => assert.fail("closed"));
   clock.close();

@@ -1,6 +1,6 @@
 import type { Worker } from "node:worker_threads";
 import type { CertifiedKey, NetworkAddress } from "../io/mod.ts";
-import { type LineEnd, newLine, type ShardSetup } from "../shard/mod.ts";
+import { connectThreads, type LineEnd, type ShardSetup } from "../shard/mod.ts";
 import type { Log, LogFields, LogLevel } from "./log.ts";
 
 /** Messages to a worker. Only `server/worker.ts` knows the type of `extra`. */
@@ -77,7 +77,10 @@ export class ShardWorkers {
     extra: unknown,
   ): Promise<(LineEnd | undefined)[]> {
     const setups = this.#workers.map((_, at) => setupOf(at + 1));
-    const [own = [], ...others] = connect(this.#workers.length + 1, setups[0]?.ownerCount ?? 0);
+    const [own = [], ...others] = connectThreads(
+      this.#workers.length + 1,
+      setups[0]?.ownerCount ?? 0,
+    );
     await Promise.all(this.#workers.map((worker, at) => {
       const [setup, lines] = [setups[at] as ShardSetup, others[at] ?? []];
       return this.#ask(worker, { type: "start", setup, lines, extra }, "started");
@@ -194,20 +197,4 @@ export class ShardWorkers {
       worker.postMessage(message);
     });
   }
-}
-
-/** Connects each pair of shards. `lines[a][b]` is the endpoint that shard a uses to reach b. */
-function connect(count: number, ownerCount: number): (LineEnd | undefined)[][] {
-  const lines = Array.from(
-    { length: count },
-    () => new Array<LineEnd | undefined>(count).fill(undefined),
-  );
-  for (const [a, ends] of lines.entries()) {
-    for (let b = a + 1; b < count; b++) {
-      const [near, far] = newLine(a < ownerCount);
-      ends[b] = near;
-      (lines[b] as typeof ends)[a] = far;
-    }
-  }
-  return lines;
 }

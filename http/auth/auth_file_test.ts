@@ -185,6 +185,7 @@ Deno.test("Gate.identify() never throws or accepts a random header", async () =>
     wallMs: () => 0,
     setTimer: () => assert.fail(),
     defer: () => assert.fail(),
+    deferFirst: () => assert.fail(),
     deferLast: () => assert.fail(),
     afterIo: () => assert.fail(),
   };

@@ -19,6 +19,7 @@ class HandClock implements Clock {
     throw new Error("a gate with keys in files needs no timers");
   }
   setTimer = this.defer;
+  deferFirst = this.defer;
   deferLast = this.defer;
   afterIo = this.defer;
 }

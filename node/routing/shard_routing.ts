@@ -1,6 +1,7 @@
 import type { Clock, LogLine, Random, Tracer } from "../../io/mod.ts";
 import type { PeerPlane } from "../../peer/mod.ts";
 import {
+  Doorbell,
   type FanOut,
   journalOf,
   Line,
@@ -57,10 +58,14 @@ export function connectShard(options: ShardRoutingOptions): ShardRouting {
   const ownerOf = (group: number): Mailbox | undefined =>
     mailboxes[shardOf(journalOf(group, journalCount), ownerCount)];
   const local = new NodeGroups(running, ownerOf, otherNodes);
-  const defer = (callback: () => void): void => clock.defer(callback);
-  const mailboxes = lines.map((end) =>
-    end && new Mailbox(new Line(end, defer), shard, local, defer)
-  );
+  // A shard receives first and sends last, so that a command, its turn and its result can share one
+  // iteration of the event loop.
+  let doorbell: Doorbell | undefined;
+  const mailboxes = lines.map((end) => {
+    if (end === undefined) return undefined;
+    doorbell ??= new Doorbell(end.ownBell, (listen) => clock.deferFirst(listen));
+    return new Mailbox(new Line(end, doorbell), shard, local, (send) => clock.deferLast(send));
+  });
   const cluster = new Cluster({
     ...otherNodes,
     nodeId: setup.cluster.self.nodeId,

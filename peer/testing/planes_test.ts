@@ -111,6 +111,7 @@ export class TestPlanes {
       wallMs: () => clock.wallMs() + (this.wallErrorMs[nodeId] ?? 0),
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
       defer: (callback) => clock.defer(callback),
+      deferFirst: (callback) => clock.deferFirst(callback),
       deferLast: (callback) => clock.deferLast(callback),
       afterIo: (callback) => clock.afterIo(callback),
     };

@@ -7,18 +7,14 @@
  */
 
 import { joinBytes } from "../../stream/mod.ts";
+import { type Bell, type Doorbell, newBell, ring } from "./doorbell.ts";
+import { newRing, Ring } from "./ring.ts";
 
 /**
  * Sizes in bytes of the ring buffers between two threads, for a busy and for a rarely used
  * connection. Must be powers of two.
  */
 const BUSY_BYTES = 256 * 1024, QUIET_BYTES = 4 * 1024;
-/**
- * Indexes of the two counters that precede a ring buffer: the bytes written and the bytes read so
- * far. Each counter is on its own cache line.
- */
-const WRITTEN = 0, READ = 16;
-const CONTROL_BYTES = 128;
 /** Size of a message's length, which comes before it. */
 const LENGTH_BYTES = 4;
 
@@ -26,20 +22,30 @@ const LENGTH_BYTES = 4;
 export interface LineEnd {
   readonly incoming: SharedArrayBuffer;
   readonly outgoing: SharedArrayBuffer;
+  /** The bell of this end's thread. All its lines have the same one. */
+  readonly ownBell: Bell;
+  readonly otherBell: Bell;
 }
 
 /**
- * Creates both ends of a connection between two threads.
+ * Connects each pair of threads. `lines[a][b]` is the end with which thread a reaches thread b.
  *
- * @param busy whether the connection carries client requests
+ * @param busyCount the lines of this many threads, from the first, carry client requests
  */
-export function newLine(busy: boolean): [LineEnd, LineEnd] {
-  const [there, back] = [newRing(busy), newRing(busy)];
-  return [{ incoming: back, outgoing: there }, { incoming: there, outgoing: back }];
-}
-
-function newRing(busy: boolean): SharedArrayBuffer {
-  return new SharedArrayBuffer(CONTROL_BYTES + (busy ? BUSY_BYTES : QUIET_BYTES));
+export function connectThreads(count: number, busyCount: number): (LineEnd | undefined)[][] {
+  const threads = Array.from({ length: count }, () => ({
+    bell: newBell(),
+    ends: new Array<LineEnd | undefined>(count).fill(undefined),
+  }));
+  for (const [a, near] of threads.entries()) {
+    for (const [b, far] of threads.entries().drop(a + 1)) {
+      const bytes = a < busyCount ? BUSY_BYTES : QUIET_BYTES;
+      const [there, back] = [newRing(bytes), newRing(bytes)];
+      near.ends[b] = { incoming: back, outgoing: there, ownBell: near.bell, otherBell: far.bell };
+      far.ends[a] = { incoming: there, outgoing: back, ownBell: far.bell, otherBell: near.bell };
+    }
+  }
+  return threads.map(({ ends }) => ends);
 }
 
 function lengthOf(parts: readonly Uint8Array[]): number {
@@ -50,7 +56,8 @@ function lengthOf(parts: readonly Uint8Array[]): number {
 export class Line {
   readonly #incoming: Ring;
   readonly #outgoing: Ring;
-  readonly #defer: (callback: () => void) => void;
+  readonly #doorbell: Doorbell;
+  readonly #otherBell: Bell;
   #onMessage: ((message: Uint8Array) => void) | undefined;
   /** Messages that didn't fit into the shared ring buffer yet, oldest first. */
   readonly #waiting: Uint8Array[] = [];
@@ -65,11 +72,12 @@ export class Line {
   readonly #lengthView = new DataView(this.#length.buffer);
   #closed = false;
 
-  /** @param defer calls back at the end of the event loop's current iteration */
-  constructor(end: LineEnd, defer: (callback: () => void) => void) {
+  /** @param doorbell listens to `end.ownBell` */
+  constructor(end: LineEnd, doorbell: Doorbell) {
     this.#incoming = new Ring(end.incoming);
     this.#outgoing = new Ring(end.outgoing);
-    this.#defer = defer;
+    this.#doorbell = doorbell;
+    this.#otherBell = end.otherBell;
   }
 
   /**
@@ -78,20 +86,19 @@ export class Line {
    */
   receive(onMessage: (message: Uint8Array) => void): void {
     this.#onMessage = onMessage;
-    this.#defer(this.#next);
+    this.#doorbell.add(this.#poll);
   }
 
   /** Sends the parts as one message. Copies them before it returns. */
   send(parts: readonly Uint8Array[]): void {
     if (this.#closed) return;
     const length = lengthOf(parts);
-    const ring = this.#outgoing;
+    const outgoing = this.#outgoing;
     this.#lengthView.setUint32(0, length, true);
-    if (!this.#isDraining && ring.room >= LENGTH_BYTES + length) {
-      ring.put(this.#length);
-      for (const part of parts) ring.put(part);
-      ring.publish();
-      return;
+    if (!this.#isDraining && outgoing.room >= LENGTH_BYTES + length) {
+      outgoing.put(this.#length);
+      for (const part of parts) outgoing.put(part);
+      return this.#publish();
     }
     this.#waiting.push(joinBytes([this.#length, ...parts]));
     this.#drain();
@@ -112,8 +119,8 @@ export class Line {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#incoming.wake(WRITTEN);
-    this.#outgoing.wake(READ);
+    this.#doorbell.remove(this.#poll);
+    this.#outgoing.wakeSender();
   }
 
   /**
@@ -123,129 +130,53 @@ export class Line {
   async #drain(): Promise<void> {
     if (this.#isDraining) return;
     this.#isDraining = true;
-    const ring = this.#outgoing;
+    const outgoing = this.#outgoing;
     while (this.#waiting.length + this.#bulk.length > 0) {
       for (const part of [...this.#waiting.splice(0), ...this.#bulk.shift() ?? []]) {
-        for (let at = ring.fill(part); at < part.length; at += ring.fill(part.subarray(at))) {
-          ring.publish();
-          await ring.changed(READ);
+        for (
+          let at = outgoing.fill(part);
+          at < part.length;
+          at += outgoing.fill(part.subarray(at))
+        ) {
+          this.#publish();
+          await outgoing.released();
           if (this.#closed) return;
         }
       }
-      ring.publish();
+      this.#publish();
     }
     this.#isDraining = false;
   }
 
-  /** Receives what has arrived. Then it lets other work run, or waits for more. */
-  readonly #next = (): void => {
-    if (this.#closed) return;
-    const ring = this.#incoming;
-    if (ring.filled === 0) {
-      const changed = ring.changed(WRITTEN);
-      if (changed !== undefined) return void changed.then(this.#next);
-    }
-    const messages = this.#take(ring);
-    ring.release();
-    this.#defer(this.#next);
+  #publish(): void {
+    this.#outgoing.publish();
+    ring(this.#otherBell);
+  }
+
+  /** Receives what has arrived. Returns whether it could take any bytes. */
+  readonly #poll = (): boolean => {
+    const incoming = this.#incoming;
+    // A message's length is only taken whole, and its sender rings again with the rest.
+    if (incoming.filled < (this.#message === undefined ? LENGTH_BYTES : 1)) return false;
+    const messages = this.#take(incoming);
+    incoming.release();
     for (const message of messages) this.#onMessage?.(message);
+    return true;
   };
 
-  #take(ring: Ring): Uint8Array[] {
+  #take(incoming: Ring): Uint8Array[] {
     const messages: Uint8Array[] = [];
     for (;;) {
       if (this.#message === undefined) {
-        if (ring.filled < LENGTH_BYTES) return messages;
-        ring.take(this.#length, 0);
+        if (incoming.filled < LENGTH_BYTES) return messages;
+        incoming.take(this.#length, 0);
         this.#message = new Uint8Array(this.#lengthView.getUint32(0, true));
         this.#filled = 0;
       }
-      this.#filled += ring.take(this.#message, this.#filled);
+      this.#filled += incoming.take(this.#message, this.#filled);
       if (this.#filled < this.#message.length) return messages;
       messages.push(this.#message);
       this.#message = undefined;
     }
-  }
-}
-
-/** A ring buffer in shared memory that carries bytes one way. Each thread has its own instance. */
-class Ring {
-  readonly #control: Int32Array;
-  readonly #bytes: Uint8Array;
-  /** Masks a byte counter to an index in the ring. */
-  readonly #mask: number;
-  /** Bytes written and read so far, modulo 2³², as known to this thread. */
-  #written = 0;
-  #read = 0;
-
-  constructor(memory: SharedArrayBuffer) {
-    this.#control = new Int32Array(memory, 0, CONTROL_BYTES / Int32Array.BYTES_PER_ELEMENT);
-    this.#bytes = new Uint8Array(memory, CONTROL_BYTES);
-    this.#mask = this.#bytes.length - 1;
-  }
-
-  /** Bytes that can be written. */
-  get room(): number {
-    this.#read = Atomics.load(this.#control, READ);
-    return this.#bytes.length - ((this.#written - this.#read) | 0);
-  }
-
-  /** Bytes that can be read. */
-  get filled(): number {
-    this.#written = Atomics.load(this.#control, WRITTEN);
-    return (this.#written - this.#read) | 0;
-  }
-
-  put(part: Uint8Array): void {
-    const at = this.#written & this.#mask;
-    const first = Math.min(part.length, this.#bytes.length - at);
-    if (first === part.length) {
-      this.#bytes.set(part, at);
-    } else {
-      this.#bytes.set(part.subarray(0, first), at);
-      this.#bytes.set(part.subarray(first), 0);
-    }
-    this.#written = (this.#written + part.length) | 0;
-  }
-
-  /** Writes as much of `part` as there is room for. Returns how many bytes that was. */
-  fill(part: Uint8Array): number {
-    const piece = part.subarray(0, this.room);
-    this.put(piece);
-    return piece.length;
-  }
-
-  /** Lets the receiver read the written bytes. */
-  publish(): void {
-    Atomics.store(this.#control, WRITTEN, this.#written);
-    this.wake(WRITTEN);
-  }
-
-  /** Fills `into` from `from` on with the available bytes. Returns how many there were. */
-  take(into: Uint8Array, from: number): number {
-    const length = Math.min(into.length - from, (this.#written - this.#read) | 0);
-    const at = this.#read & this.#mask;
-    const first = Math.min(length, this.#bytes.length - at);
-    into.set(this.#bytes.subarray(at, at + first), from);
-    if (first < length) into.set(this.#bytes.subarray(0, length - first), from + first);
-    this.#read = (this.#read + length) | 0;
-    return length;
-  }
-
-  /** Lets the sender reuse the space of the bytes that have been read. */
-  release(): void {
-    Atomics.store(this.#control, READ, this.#read);
-    this.wake(READ);
-  }
-
-  /** Resolves when the other thread has written or read more; undefined if it already has. */
-  changed(counter: typeof WRITTEN | typeof READ): Promise<unknown> | undefined {
-    const seen = counter === WRITTEN ? this.#written : this.#read;
-    const wait = Atomics.waitAsync(this.#control, counter, seen);
-    return wait.async ? wait.value : undefined;
-  }
-
-  wake(counter: typeof WRITTEN | typeof READ): void {
-    Atomics.notify(this.#control, counter);
   }
 }

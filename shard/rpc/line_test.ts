@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { isLong } from "../../tests/long.ts";
-import { Line, newLine } from "./line.ts";
+import { lineOn, twoEnds } from "../../tests/fixtures/lines.ts";
 
 /** Lengths around those where the ring wraps, is full, or is too small. */
 const LENGTHS = [1, 3, 4, 300, 262_139, 262_140, 262_141, 262_144, 1, 1_000_000, 70_000, 4_092, 2];
@@ -14,11 +14,11 @@ function messageOf(length: number, seed: number): Uint8Array {
 
 for (const busy of [true, false]) {
   Deno.test(`a ${busy ? "busy" : "quiet"} line brings messages of any length to another thread and back`, async () => {
-    const [near, far] = newLine(busy);
+    const [near, far] = twoEnds(busy);
     const url = new URL("../../tests/fixtures/line_echo.ts", import.meta.url);
     const worker = new Worker(url, { type: "module" });
     worker.postMessage(far);
-    const line = new Line(near, setImmediate);
+    const line = lineOn(near);
     const sent = Array.from(
       { length: isLong ? 200 : 5 * LENGTHS.length },
       (_, at) => messageOf((LENGTHS[at % LENGTHS.length] ?? 0) + at % 5, at),
@@ -39,8 +39,8 @@ for (const busy of [true, false]) {
 }
 
 Deno.test("messages overtake bulk messages, but don't starve them", async () => {
-  const [near, far] = newLine(false);
-  const [one, other] = [new Line(near, setImmediate), new Line(far, setImmediate)];
+  const [near, far] = twoEnds(false);
+  const [one, other] = [lineOn(near), lineOn(far)];
   const bulk = [10_000, 10_001, 10_002].map((length) => messageOf(length, 1));
   for (const message of bulk) one.sendBulk([message.subarray(0, 5_000), message.subarray(5_000)]);
   // There is always a message that waits for room.
@@ -59,8 +59,8 @@ Deno.test("messages overtake bulk messages, but don't starve them", async () => 
 });
 
 Deno.test("what was sent before close() still arrives, and nothing later", async () => {
-  const [near, far] = newLine(true);
-  const [one, other] = [new Line(near, setImmediate), new Line(far, setImmediate)];
+  const [near, far] = twoEnds(true);
+  const [one, other] = [lineOn(near), lineOn(far)];
   one.send([messageOf(5, 1)]);
   one.close();
   one.send([messageOf(6, 1)]);

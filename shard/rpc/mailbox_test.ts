@@ -5,9 +5,10 @@ import { runningOf } from "../../tests/fixtures/access.ts";
 import { appendOf, bodyOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { OWN_STORE } from "../../tests/fixtures/cold_reads.ts";
 import { GivenStore } from "../../tests/fixtures/cold_store.ts";
+import { lineOn, twoEnds } from "../../tests/fixtures/lines.ts";
 import { givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { encodeRequest } from "../cold/requests.ts";
-import { Line, type LineEnd, Mailbox, newLine, NodeGroups, PEER_KINDS } from "../mod.ts";
+import { type Line, type LineEnd, Mailbox, NodeGroups, PEER_KINDS } from "../mod.ts";
 
 const PAGE = { prefix: "", after: "", limit: 10 };
 const LOCAL = keyIn(0, 2, "demo/s");
@@ -32,10 +33,10 @@ async function line(more: Parameters<typeof givenShard>[0] = {}) {
   const near = await givenShard({ ...two, index: 0 });
   const far = await givenShard({ ...two, ...more, index: 1 });
   const shards = [near, far];
-  const [nearEnd, farEnd] = newLine(true);
+  const [nearEnd, farEnd] = twoEnds(true);
   const connect = (end: LineEnd, { shard, clock }: typeof near) => {
     const defer = (callback: () => void) => clock.defer(callback);
-    const line = new Line(end, defer);
+    const line = lineOn(end, defer);
     const groups = new NodeGroups(runningOf(shard), () => undefined);
     return { sent: noted(line), box: new Mailbox(line, shard, groups, defer) };
   };

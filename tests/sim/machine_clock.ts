@@ -89,6 +89,10 @@ export class MachineClock implements Clock {
     this.setTimer(0, callback);
   }
 
+  deferFirst(callback: () => void): void {
+    this.defer(callback);
+  }
+
   deferLast(callback: () => void): void {
     this.setTimer(0, () => this.setTimer(0, callback));
   }
