@@ -7,6 +7,7 @@
  */
 
 import type { LogLine, Random } from "../io/mod.ts";
+import { Allowance, type SharedLimit } from "../io/shared_limit.ts";
 import {
   type Command,
   type CommandOf,
@@ -366,7 +367,7 @@ class RangeReadSession {
 
   #count(bytes: number): void {
     this.keptBytes += bytes;
-    this.#all.bytes += bytes;
+    this.#all.count(bytes);
   }
 }
 
@@ -390,20 +391,35 @@ export const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Trimmed data that a shard keeps in memory for its range reads, and its limit. */
 export class KeptBytes {
-  /** The limit for `bytes`. */
-  readonly bytesMax: number;
-  /** The bytes that all sessions currently retain. */
-  bytes = 0;
   /** How many range reads were ended because of the limit. */
   brokenOff = 0;
   /** All sessions, oldest first. */
   readonly #sessions = new Set<RangeReadSession>();
   readonly #log: LogLine;
+  readonly #room: Allowance;
 
-  /** @param log logs a line for the operator */
-  constructor(bytesMax: number = KEPT_BYTES_MAX, log: LogLine = () => {}) {
-    this.bytesMax = bytesMax;
+  /**
+   * @param log logs a line for the operator
+   * @param shared the limit for all shards together
+   */
+  constructor(bytesMax: number = KEPT_BYTES_MAX, log: LogLine = () => {}, shared?: SharedLimit) {
+    this.#room = new Allowance(bytesMax, shared);
     this.#log = log;
+  }
+
+  /** The bytes that all sessions currently retain. */
+  get bytes(): number {
+    return this.#room.used;
+  }
+
+  /** The limit for `bytes` if all owners are equally busy. */
+  get evenBytes(): number {
+    return this.#room.assured;
+  }
+
+  /** Counts a change of what a session retains. */
+  count(bytes: number): void {
+    this.#room.add(bytes);
   }
 
   /** Whether the shard serves so many range reads that their stretches must be short. */
@@ -424,12 +440,12 @@ export class KeptBytes {
   /** Enforces the limit by ending the oldest range reads that retain data. */
   enforceLimit(): void {
     for (const session of this.#sessions) {
-      if (this.bytes <= this.bytesMax) return;
+      if (this.#room.allows(0)) return;
       if (session.keptBytes === 0) continue;
       this.brokenOff++;
       this.#log(
         `ended a bootstrap early: ${this.bytes} bytes of trimmed data are in memory, the limit is ` +
-          this.bytesMax,
+          this.#room.limit,
         "warn",
       );
       session.abort("too much of the data that the bootstrap needs was trimmed");

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { sharedLimit } from "../io/shared_limit.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../tests/fixtures/commands.ts";
 import { type GivenGroup, givenGroup } from "../tests/fixtures/group.ts";
 import { type Command, copySlices, GAP_BYTES, GroupState, newSlab } from "../stream/mod.ts";
@@ -193,6 +194,17 @@ Deno.test("the oldest range read is broken off where all keep too much, and keep
   assert.equal(rest(group, second), "one|two|three|");
   group.group.rangeReads.end(third.session);
   assert.equal(kept.bytes, 0);
+});
+
+Deno.test("range reads keep as much as those of other owners leave", () => {
+  const shared = sharedLimit(3 * WORDS_FOOTPRINT, WORDS_FOOTPRINT);
+  const keptBy = (sessions: number): number => {
+    const kept = new KeptBytes(2 * WORDS_FOOTPRINT, undefined, shared), group = given({ kept });
+    for (let n = 0; n < sessions; n++) begin(group);
+    publish(group, 11);
+    return kept.bytes / WORDS_FOOTPRINT;
+  };
+  assert.deepEqual([keptBy(3), keptBy(2)], [2, 1]);
 });
 
 Deno.test("next() ends where the stream was deleted or made anew", () => {

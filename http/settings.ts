@@ -59,8 +59,6 @@ export interface HttpSettings {
     readonly allow: WebhookAllowList;
     /** Whether the options suggest that all users are local. Use {@linkcode isDevelopment}. */
     readonly isDevelopment: boolean;
-    /** Maximum number of concurrent webhook requests of the node. */
-    readonly requestsMax: number;
   };
   /** The default limits for callers whose token sets none. */
   readonly limits?: Limits;

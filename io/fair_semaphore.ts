@@ -1,4 +1,5 @@
 import { FairQueue, type Owner } from "./fair_queue.ts";
+import type { Allowance } from "./shared_limit.ts";
 
 /** Releases a slot. */
 export type Release = () => void;
@@ -22,14 +23,17 @@ function callbacksOf(signal: AbortSignal): Set<() => void> {
 export class FairSemaphore {
   readonly #queue: FairQueue<(leave: Release) => void>;
   readonly #nowMs: () => number;
+  readonly #slots: Allowance | undefined;
 
   /**
    * @param most the slots by depth: in total, per bucket, and so on. The last number repeats
    * @param nowMs the clock. Without one, owners get equal numbers of turns instead of equal time
+   * @param slots a further limit, which must assure this semaphore of a slot
    */
-  constructor(most: readonly number[], nowMs: () => number = () => 0) {
+  constructor(most: readonly number[], nowMs: () => number = () => 0, slots?: Allowance) {
     this.#queue = new FairQueue(most);
     this.#nowMs = nowMs;
+    this.#slots = slots;
   }
 
   /** Whether no slot is taken or waited for. */
@@ -57,10 +61,13 @@ export class FairSemaphore {
   }
 
   #next(): void {
+    if (this.#slots?.allows(1) === false) return;
     const turn = this.#queue.take();
     if (turn === undefined) return;
     const beganMs = this.#nowMs();
+    this.#slots?.add(1);
     turn.item(() => {
+      this.#slots?.add(-1);
       turn.end(this.#nowMs() - beganMs);
       this.#next();
     });

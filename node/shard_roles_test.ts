@@ -1,18 +1,52 @@
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
+import { journalOf, shardOf, usualLeaderOf } from "../shard/assignment.ts";
 import type { Config } from "./config/mod.ts";
 import { connectionWeightOf, journalsNotice, ownersOf, type RolesConfig } from "./shard_roles.ts";
 
-const cluster = { peers: [1, 2, 3].map((nodeId) => ({ nodeId })) } as unknown as Config["cluster"];
+function clusterOf(nodes: number): Config["cluster"] {
+  const peers = Array.from({ length: nodes }, (_, at) => ({ nodeId: at + 1 }));
+  return { peers } as unknown as Config["cluster"];
+}
+
+const cluster = clusterOf(3);
 
 Deno.test("ownersOf() gives groups to one in four shards, and to more in a cluster", () => {
   const owners = (more: Partial<RolesConfig>) =>
     [1, 2, 4, 5, 8, 9, 256].map((cores) => ownersOf({ cores, ...more }));
   assert.deepEqual(owners({}), [1, 1, 1, 2, 2, 3, 64]);
-  assert.deepEqual(owners({ cluster }), [1, 1, 1, 2, 3, 3, 96]);
+  assert.deepEqual(owners({ cluster }), [1, 1, 2, 2, 4, 4, 97]);
   assert.deepEqual(owners({ cluster, role: "reader" }), owners({}));
   assert.deepEqual(owners({ cluster, replicas: 1 }), owners({}));
   assert.equal(ownersOf({ cores: 256 }, 3), 3, "but to no more than there are journals");
   assert.equal(ownersOf({ cores: 256, raftGroupCount: 4 }), 4, "or groups");
+});
+
+Deno.test("ownersOf() is about half of a cluster node's shards, but no multiple of 3 or 5", () => {
+  const owners = [3, 6, 7, 10, 12, 16, 20, 24, 32, 40].map((cores) => ownersOf({ cores, cluster }));
+  assert.deepEqual(owners, [2, 4, 4, 4, 7, 8, 8, 11, 13, 16]);
+  for (let cores = 1; cores <= 256; cores++) {
+    const counts = [2, 3, 5, 6, 20].map((nodes) => ownersOf({ cores, cluster: clusterOf(nodes) }));
+    const count = counts[0] ?? 0;
+    assert.ok(counts.every((other) => other === count), `${cores} cores`);
+    assert.ok(count % 3 > 0 && count % 5 > 0 && count <= cores, `${cores} cores`);
+    assert.ok(count >= Math.floor(3 * cores / 8), `${cores} cores`);
+  }
+});
+
+Deno.test("with 3 or 5 voters, no owner leads much more than its even share", () => {
+  const cores = fc.integer({ min: 1, max: 128 }), groups = fc.integer({ min: 1, max: 1_024 });
+  const isEven = (cores: number, raftGroupCount: number, voters: number) => {
+    const { peers } = clusterOf(voters), nodes = peers.map(({ nodeId }) => nodeId);
+    const owners = ownersOf({ cores, raftGroupCount, cluster: clusterOf(voters) });
+    const all = [...Array(raftGroupCount).keys()];
+    for (const led of Map.groupBy(all, (group) => usualLeaderOf(group, nodes)).values()) {
+      const byOwner = Map.groupBy(led, (group) => shardOf(journalOf(group, owners), owners));
+      const most = Math.max(...byOwner.values().map(({ length }) => length));
+      assert.ok(most <= Math.ceil(led.length / owners) + 1, `${most} of ${led.length}`);
+    }
+  };
+  fc.assert(fc.property(cores, groups, fc.constantFrom(3, 5), isEven), { numRuns: 1_000 });
 });
 
 Deno.test("connectionWeightOf() gives fewer connections to shards with groups", () => {
@@ -31,7 +65,7 @@ Deno.test("connectionWeightOf() gives fewer connections to shards with groups", 
 
 Deno.test("journalsNotice() only warns if a new data directory would help", () => {
   assert.match(journalsNotice({ cores: 32 }, 1) ?? "", /only 1 of .* 32 cores instead of 8,/);
-  assert.equal(journalsNotice({ cores: 4, cluster }, 1), undefined);
+  assert.equal(journalsNotice({ cores: 4, cluster }, 2), undefined);
   assert.equal(journalsNotice({ cores: 2 }, 8), undefined);
   assert.equal(journalsNotice({ cores: 32, raftGroupCount: 4 }, 4), undefined);
   assert.equal(journalsNotice({ cores: 32, cluster, role: "reader" }, 1), undefined);

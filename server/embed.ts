@@ -242,7 +242,7 @@ function openNode(
     sharesPorts: machine.canSharePort(),
     defersPeers: !expectsPeers && isAlone(config.cluster),
     spawn: () => machine.spawn(memory),
-    webhooksOf: (owners) => machine.webhooksOf(settings, machine.clock, owners),
+    webhooksOf: (limits) => machine.webhooksOf(settings, machine.clock, limits),
     extra,
     onFatal,
     probe: machine.probe,

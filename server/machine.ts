@@ -6,6 +6,7 @@ import { bootId } from "../io/boot_id.ts";
 import { SystemClock } from "../io/clock.ts";
 import { findCommit } from "../io/commit.ts";
 import { type Connections, ownConnections } from "../io/connections.ts";
+import type { WebhookLimits } from "../io/egress/mod.ts";
 import { systemDisk } from "../io/disk.ts";
 import { type GarbageLimits, heapLimitBytes, limitGarbage } from "../io/heap.ts";
 import {
@@ -42,7 +43,7 @@ export interface Machine {
   readonly webhooksOf: (
     settings: HttpSettings,
     clock: Clock,
-    owners: number,
+    limits: WebhookLimits | undefined,
   ) => Webhooks | undefined;
   /** Starts an HTTP server, for clients or for operators. */
   readonly listen: typeof listen;

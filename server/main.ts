@@ -4,7 +4,8 @@
  * @module
  */
 
-import { readFile, stat } from "node:fs/promises";
+import { readFileSync } from "node:fs";
+import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import process from "node:process";
 import manifest from "../deno.json" with { type: "json" };
@@ -19,6 +20,7 @@ import { EXIT_USAGE, readCommandLine } from "../node/config/cli.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
 import { needsLargerHeap, needsSmallerHeap } from "../node/memory_budget.ts";
+import { ownersOf } from "../node/shard_roles.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { exit, EXIT_FATAL, exitWithin } from "./exit.ts";
 import { launchProgram, memoryOf } from "./launch.ts";
@@ -50,7 +52,8 @@ export async function main(): Promise<void> {
   const line = await readCommandLine({
     args: process.argv.slice(2),
     env,
-    readFile: async (path) => decodeText(await readFile(path)),
+    // An asynchronous read would start the pool of threads before its size is set.
+    readFile: (path) => Promise.try(() => decodeText(readFileSync(path))),
     machine: { ...resources, home: env.HOME ?? env.USERPROFILE },
     version: manifest.version,
     reader: {
@@ -68,6 +71,7 @@ export async function main(): Promise<void> {
     exit(line.exitCode);
   }
   const { config, warnings, writtenDataDir } = line.resolved;
+  sizeThreadPool(config);
   const misplaced = writtenDataDir !== config.dataDir && await isFolder(writtenDataDir);
   if (misplaced && !await isFolder(config.dataDir)) {
     // Earlier releases took quotes and `~` in `--data-dir` literally, and stored the data in a
@@ -116,6 +120,15 @@ export async function main(): Promise<void> {
   void print(startUpLines(config, address, admin));
   const failure = await node.closed;
   await end(failure === undefined ? 0 : exitCodeOf(failure));
+}
+
+/**
+ * Node runs all file access of a process on four threads by default, and two of them can be busy with
+ * DNS. Each owner's sync needs one, so further owners get further threads. Call this before any
+ * asynchronous file access, which starts the pool.
+ */
+function sizeThreadPool(config: Config): void {
+  if (!isDeno) process.env.UV_THREADPOOL_SIZE ??= String(2 + 2 * ownersOf(config));
 }
 
 /** Starts the node in this thread, or in a new one if this thread's heap limit is too low. */

@@ -12,9 +12,6 @@ import type { MemoryBudget } from "../node/mod.ts";
 import { isLoopback } from "../protocol/mod.ts";
 import type { SecuritySetup } from "./security.ts";
 
-/** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
-export const WEBHOOKS_MAX = 512;
-
 /**
  * The settings of each shard, on a machine with `machineBytes` of memory.
  *
@@ -57,7 +54,6 @@ export function settingsOf(
       allow: config.webhookAllow,
       isDevelopment: isLoopback(config.listen.hostname) && !asksForTokens(config) &&
         config.trustedProxies.length === 0 && !hasRemoteUsers(config),
-      requestsMax: WEBHOOKS_MAX,
     },
     limits: {
       connections: config.limitConnections,

@@ -74,7 +74,7 @@ async function handleMessage(order: ToWorker | LookupsOrder): Promise<void> {
       certificates = expiriesOf(security);
       const { setup, lines } = order;
       const { cluster } = setup;
-      const webhooks = webhooksOf(settings, machine.clock, setup.ownerCount);
+      const webhooks = webhooksOf(settings, machine.clock, setup.webhookLimits);
       const openCold = openColdOf(machine, extra, log);
       const io = { ...machine, tracer: await openTracer(identity.version), webhooks, openCold };
       connections = new PeerConnections(cluster, io, log, {

@@ -1,14 +1,19 @@
 import process from "node:process";
 import { type HttpSettings, isDevelopment } from "../http/settings.ts";
-import { Destinations, HttpWebhookClient, resolveHost } from "../io/egress/mod.ts";
+import {
+  Destinations,
+  HttpWebhookClient,
+  resolveHost,
+  type WebhookLimits,
+} from "../io/egress/mod.ts";
 import type { Clock } from "../io/mod.ts";
 import type { Webhooks } from "../node/subscriptions/delivery.ts";
 
-/** Creates the client for webhooks from the settings. @param owners how many shards send them */
+/** Creates the client for webhooks from the settings. */
 export function webhooksOf(
   settings: Pick<HttpSettings, "webhooks" | "address" | "publicUrl">,
   clock: Clock,
-  owners: number,
+  limits: WebhookLimits | undefined,
 ): Webhooks {
   const { webhooks, publicUrl } = settings;
   const destinations = new Destinations({
@@ -20,7 +25,6 @@ export function webhooksOf(
     resolve: resolveHost,
     clock,
   });
-  const requestsMax = Math.ceil(webhooks.requestsMax / owners);
-  const client = new HttpWebhookClient({ destinations, clock, env: process.env, requestsMax });
+  const client = new HttpWebhookClient({ destinations, clock, env: process.env, limits });
   return { client, check: (url) => client.check(url), publicUrl };
 }

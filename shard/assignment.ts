@@ -42,6 +42,16 @@ function mix(hash: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
+/**
+ * Returns the voter that leads a group unless a placement names one. Nodes of all releases must agree
+ * on it, or they would hand the group back and forth.
+ *
+ * @param voters in the order of their node ids
+ */
+export function usualLeaderOf<T>(group: number, voters: readonly T[]): T | undefined {
+  return voters[group % voters.length];
+}
+
 /** The journal that has a group's records. The number of journals is fixed with the data. */
 export function journalOf(group: number, journalCount: number): number {
   return group % journalCount;

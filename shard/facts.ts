@@ -289,6 +289,8 @@ export interface ShardOwnFacts {
   readonly terms: number;
   /** Bytes of streams in memory. */
   readonly hotBytes: BoundFacts;
+  /** Its current limit for those. It can borrow from other owners, so this can differ from `max`. */
+  readonly hotBytesLimit: number;
   /** Memory for all other state. */
   readonly memory?: MemoryFacts;
   /** The number of writes in flight, their limit, and how many admission control has rejected. */

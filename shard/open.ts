@@ -14,7 +14,7 @@ import { type Clock, isGoneDirectory, type LogLine } from "../io/mod.ts";
 import { ColdError, within } from "../storage/cold/mod.ts";
 import { DataDirectory } from "../storage/data_directory.ts";
 import { firstCommandVersion } from "../storage/formation_id.ts";
-import { type Journal, MemoryLog } from "../storage/journal/mod.ts";
+import { type Journal, MemoryLog, SEGMENT_BYTES } from "../storage/journal/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import type { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import { TableStore } from "../storage/tables/mod.ts";
@@ -403,15 +403,17 @@ function ordersOf(
 
 /** Returns the limits for range reads, which may last as long as unreferenced objects are kept. */
 function rangeReadBounds(
-  { keptBytesMax, cold }: ShardSetup,
+  { keptBytesMax, keptLimit, cold }: ShardSetup,
   { log }: ShardHooks,
 ): RangeReadBounds {
-  const kept = new KeptBytes(keptBytesMax, log);
+  const kept = new KeptBytes(keptBytesMax, log, keptLimit);
   return { kept, ageMsMax: cold?.keepsMs ?? RANGE_READ_AGE_MS_MAX };
 }
 
 /** If a node's journals are larger than this, RaftSnapshots are taken to shorten them. */
 const JOURNALS_BYTES_MAX = 1024 * 1024 * 1024;
+/** A journal always has two segments, so a limit near that would cause RaftSnapshots all the time. */
+const JOURNAL_BYTES_MIN = 4 * SEGMENT_BYTES;
 
 async function openLane(
   number: number,
@@ -476,7 +478,10 @@ async function openLane(
     store: files.snapshots,
     journal: files.journal,
     lane,
-    journalBytesMax: Math.floor(JOURNALS_BYTES_MAX / setup.journalCount),
+    journalBytesMax: Math.max(
+      Math.floor(JOURNALS_BYTES_MAX / setup.journalCount),
+      JOURNAL_BYTES_MIN,
+    ),
     logBytesMin: setup.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
     replayEntriesMax: (setup.replayEntriesMax ?? REPLAY_ENTRIES_MAX) / setup.journalCount,
     erasing: setup.eraseMs === undefined ? undefined : { everyMs: setup.eraseMs, clock: io.clock },

@@ -1,11 +1,14 @@
 import type { Group } from "../group/mod.ts";
+import type { WebhookLimits } from "../io/egress/mod.ts";
 import type { Clock, Disk, LogLine, Random, Tracer } from "../io/mod.ts";
+import type { SharedLimit } from "../io/shared_limit.ts";
 import type { PeerAddress, PeerSelf, ShardPlace } from "../peer/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import type { ColdBackend, ColdIo, LivesTiming } from "../storage/cold/mod.ts";
 import type { DataDirectory } from "../storage/data_directory.ts";
 import type { RecordLog, StoredGroup } from "../storage/types.ts";
 import type { Command, GroupState } from "../stream/mod.ts";
+import type { HotPoolSetup } from "./load/hot_pool.ts";
 import type { MemorySetup } from "./load/state_memory.ts";
 import type { ParkingPolicy } from "./parking/parts.ts";
 
@@ -75,6 +78,8 @@ export interface ColdSetup {
   readonly flushMaxBytes: number;
   /** Maximum number of concurrent flushes on this shard. */
   readonly flushesMax: number;
+  /** The same for all shards together, if their own limits add up to more. */
+  readonly flushLimit?: SharedLimit;
   /**
    * Limit for a group's bytes in memory. Above it, commands that add data are refused as
    * `overloaded`.
@@ -157,6 +162,14 @@ export interface ShardSetup {
   readonly fsync: boolean;
   /** Limit for bytes of streams in this shard's memory. */
   readonly hotBytesMax: number;
+  /** The same for all owners together, if their own limits add up to more; so are those below. */
+  readonly hotPool?: HotPoolSetup | undefined;
+  /** For backups that stay in memory because the data directory has vanished. */
+  readonly rescueLimit?: SharedLimit | undefined;
+  /** For trimmed data that range reads keep. */
+  readonly keptLimit?: SharedLimit | undefined;
+  /** Limits for concurrent webhooks. Undefined in tests. */
+  readonly webhookLimits?: WebhookLimits;
   /** Limit for the heap of this shard's thread for folds, in bytes. Undefined in tests. */
   readonly foldBytesMax?: number;
   /** Limits for the whole node's state. Undefined in tests, as are the next two fields. */

@@ -39,6 +39,7 @@ import { deliverAndClose, isDeliveringClose } from "./later/closes.ts";
 import { Admission } from "./load/admission.ts";
 import type { DiskPace, DiskRoom } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
+import { HotPool, type HotPoolSetup } from "./load/hot_pool.ts";
 import type { ProposalGate } from "./load/proposal_gate.ts";
 import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
 import { DIRECTORY_GONE, WriteRoom } from "./load/write_room.ts";
@@ -75,6 +76,8 @@ const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
 export interface ShardBounds {
   /** Bytes of streams in memory. Above this, commands that add data are refused as `overloaded`. */
   readonly hotBytesMax: number;
+  /** The limit for all owners together, if their own limits add up to more. */
+  readonly hotPool?: HotPoolSetup | undefined;
   /** Limits of the node's state; undefined without any. */
   readonly memory?: MemorySetup | undefined;
   /** If all writes wait longer than this, some are refused as `overloaded`. */
@@ -218,11 +221,13 @@ export class Shard {
       for (const group of lane.groups) this.#groups.set(group.id, group);
     }
     for (const group of this.#groups.values()) group.onTickRequested = () => this.ticker.wake();
+    const { hotPool } = options.bounds;
     this.room = new WriteRoom({
       groups: this.#groups,
       groupCount: options.groupCount,
       ticks: this.#ticks,
       hotBytesMax: options.bounds.hotBytesMax,
+      hotPool: hotPool && this.#groups.size > 0 ? new HotPool(hotPool, options.index) : undefined,
       memory: this.memory,
       disk: options.disk,
       cold: options.cold,
@@ -377,8 +382,9 @@ export class Shard {
   /** Status of the shard and all its groups. */
   report(): ShardOwnFacts {
     if (this.ticker.isAsleep) this.room.update(this.nowMs);
-    const { bytes: now, bytesMax: max, refused } = this.room.hot;
-    const kept = this.#kept;
+    const { hot } = this.room, kept = this.#kept;
+    // The maximums of a node's shards add up to its limit.
+    const partOf = (bytes: number) => this.#groups.size > 0 ? Math.floor(bytes) : 0;
     const groups = Array.from(this.#groups.keys(), (id) => this.facts(id));
     return {
       id: this.#index,
@@ -390,11 +396,12 @@ export class Shard {
       diskSlow: this.#pace?.slow ?? false,
       fitness: this.fitness.flags,
       journal: this.#journal?.(),
-      hotBytes: { now, max, refused },
+      hotBytes: { now: hot.bytes, max: partOf(hot.evenBytes), refused: hot.refused },
+      hotBytesLimit: hot.bytesMax,
       memory: this.memory.facts(this.#groups.values().map(({ state }) => state)),
       writes: this.admission.facts(),
       writesRefusedAsFull: this.admission.refusedAsFull,
-      kept: { now: kept.bytes, max: kept.bytesMax, refused: kept.brokenOff },
+      kept: { now: kept.bytes, max: partOf(kept.evenBytes), refused: kept.brokenOff },
       disk: this.room.diskFacts(),
       cold: this.cold?.facts(),
       coldTrouble: this.cold?.trouble ?? NO_TROUBLE,

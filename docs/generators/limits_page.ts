@@ -28,6 +28,7 @@ import { HTTP2_STREAMS_MAX } from "../../http/transport/nodejs_server.ts";
 import * as webhook from "../../io/egress/client.ts";
 import { nameOf, type OptionKey, OPTIONS } from "../../node/config/options.ts";
 import { defaultText } from "../../node/config/print.ts";
+import { WEBHOOKS_MAX } from "../../node/owner_limits.ts";
 import * as signals from "../../node/signals/room.ts";
 import { SIGNAL_BYTES_MAX } from "../../node/signals/signals.ts";
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
@@ -36,7 +37,6 @@ import { ID_LENGTH_MAX } from "../../protocol/control_path.ts";
 import * as names from "../../protocol/names.ts";
 import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
 import { DURATION_SECONDS_MAX } from "../../protocol/values.ts";
-import { WEBHOOKS_MAX } from "../../server/settings.ts";
 import { APPEND_WAIT_MS_MAX } from "../../shard/load/admission.ts";
 import { MODULE_BYTES_MAX as ALL_MODULES_BYTES_MAX } from "../../stream/folds/folds.ts";
 import { JSON_DEPTH_MAX } from "../../stream/hot/json.ts";
@@ -153,7 +153,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Attempts per event (`max_attempts`)": count(ATTEMPTS_MAX),
     "Lease duration": `${time(LEASE_MS.min)} to ${time(LEASE_MS.max)}`,
     "Concurrent webhooks per node": count(WEBHOOKS_MAX),
-    "Concurrent webhooks from a node to one host": count(WEBHOOKS_MAX / 4),
+    "Concurrent webhooks from a node to one host": count(WEBHOOKS_MAX * webhook.HOST_PART),
     "Webhook timeout": time(webhook.REQUEST_MS_MAX),
     "Webhook response size": size(webhook.BODY_BYTES_MAX),
   },

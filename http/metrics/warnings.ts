@@ -70,10 +70,12 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
       "rejected writes within the last minute, because its disk was almost full",
     ]);
   }
-  const full = shards.find(({ hotBytes }) => hotBytes.max > 0 && hotBytes.now > hotBytes.max);
+  const full = shards.find(({ hotBytes, hotBytesLimit }) => hotBytes.now > hotBytesLimit);
   if (full !== undefined || lately.has("hot_bytes")) {
-    const { now, max } = (full ?? shards[0])?.hotBytes ?? { now: 0, max: 0 };
-    const used = `${formatSize(now)} of recent data, the limit is ${formatSize(max)}`;
+    const { hotBytes, hotBytesLimit: max = 0 } = full ?? shards[0] ?? {};
+    const used = `${formatSize(hotBytes?.now ?? 0)} of recent data, the limit is ${
+      formatSize(max)
+    }`;
     warnings.push(["memory", `rejects writes because its memory is full: ${used}`]);
   }
   if (lately.has("state_bytes")) warnings.push(["state_bytes", stateWarning(shards)]);

@@ -34,7 +34,10 @@ Deno.test("warningsOf() explains why writes are refused", () => {
     ],
     [{ refusedLately: ["disk_free_bytes"] }, /^disk: rejects writes.*too many nodes/],
     [
-      { hotBytes: { now: 3 * 1024 ** 3, max: 2 * 1024 ** 3, refused: 0 } },
+      {
+        hotBytes: { now: 3 * 1024 ** 3, max: 1024 ** 3, refused: 0 },
+        hotBytesLimit: 2 * 1024 ** 3,
+      },
       /^memory: rejects writes.*3\.0 GiB.*limit is 2\.0 GiB/,
     ],
     [{ groups: [full] }, /^cold_backlog: rejects writes to 1 group because .*cold storage/],

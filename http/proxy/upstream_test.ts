@@ -12,7 +12,7 @@ function upstreamOf(
   isDevelopment: boolean,
   more: Partial<UpstreamSettings> = {},
 ): Upstream {
-  const webhooks = { allow, isDevelopment, requestsMax: 1 };
+  const webhooks = { allow, isDevelopment };
   return new Upstream({ ...SETTINGS, webhooks, ...more }, new SystemClock());
 }
 

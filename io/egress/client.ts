@@ -13,7 +13,7 @@ import type {
   WebhookResult,
 } from "./mod.ts";
 import { addressesFor, openResponse } from "./open_response.ts";
-import { RequestLimiter } from "./request_limiter.ts";
+import { RequestLimiter, type SharedRequestLimits } from "./request_limiter.ts";
 
 /** The timeout of a request. */
 export const REQUEST_MS_MAX = 30_000;
@@ -21,14 +21,20 @@ const REQUESTS_MAX = 64;
 /** The largest response body. */
 export const BODY_BYTES_MAX = 64 * 1024;
 
+/** The part of the concurrent requests that may go to one host. */
+export const HOST_PART: number = 1 / 4;
+
+/** Limits for concurrent requests. */
+export interface WebhookLimits extends SharedRequestLimits {
+  /** The limit for one client. */
+  readonly most: number;
+}
+
 /** Options of {@linkcode HttpWebhookClient}. */
 export interface HttpWebhookClientOptions extends ConnectionOptions {
   readonly destinations: Destinations;
-  /**
-   * The maximum number of concurrent requests, of which one host gets a quarter. If several threads
-   * have a client, they split the node's total. @default 64
-   */
-  readonly requestsMax?: number;
+  /** Default: 64 requests, whatever other threads do. */
+  readonly limits?: WebhookLimits | undefined;
   /** The timeout of a request, from its start to the end of the response. @default 30 s */
   readonly requestMsMax?: number;
 }
@@ -40,8 +46,8 @@ export class HttpWebhookClient implements WebhookClient {
 
   constructor(options: HttpWebhookClientOptions) {
     this.#options = options;
-    const most = options.requestsMax ?? REQUESTS_MAX;
-    this.#turns = new RequestLimiter(most, Math.ceil(most / 4));
+    const most = options.limits?.most ?? REQUESTS_MAX;
+    this.#turns = new RequestLimiter(most, Math.ceil(most * HOST_PART), options.limits);
   }
 
   /** Whether webhooks can reach a URL now, also through a proxy. Returns the reason if they can't. */

@@ -280,7 +280,7 @@ Deno.test("HttpWebhookClient ends aborted requests, wherever they are", async ()
   await receiving({}, async ({ port, received }) => {
     assert.equal(told(await send(port, {}, AbortSignal.abort())), aborted);
     const stop = new AbortController();
-    const client = clientOf({ requestsMax: 1 });
+    const client = clientOf({ limits: { most: 1 } });
     const request = requestTo(`http://worker.example:${port}/`, stop.signal);
     const results = [client.send(request), client.send(request)];
     await eventually(() => received.length > 0, "a request arrives");
@@ -304,7 +304,7 @@ Deno.test("HttpWebhookClient ends aborted requests, wherever they are", async ()
 Deno.test("HttpWebhookClient limits requests, and signs those that waited when it sends them", async () => {
   const response = { pieces: ["", "", `${OK}content-length: 0\r\n\r\n`] };
   await receiving(response, async ({ port }) => {
-    const client = clientOf({ requestsMax: 8 });
+    const client = clientOf({ limits: { most: 8 } });
     let [most, signed, ended] = [0, 0, 0];
     const sendOne = async () => {
       const headers = () => {

@@ -73,7 +73,12 @@ export function isDelivered(result: WebhookResult): result is WebhookResponse {
 }
 
 export { type WebhookAllowList, webhookAllowList, withoutDot } from "./allow_list.ts";
-export { HttpWebhookClient, type HttpWebhookClientOptions } from "./client.ts";
+export {
+  HOST_PART,
+  HttpWebhookClient,
+  type HttpWebhookClientOptions,
+  type WebhookLimits,
+} from "./client.ts";
 export { type ConnectionOptions, Sockets } from "./connection.ts";
 export { type DestinationOptions, Destinations, EgressError, resolveHost } from "./destinations.ts";
 export { openResponse, type OutgoingRequest } from "./open_response.ts";

@@ -1,8 +1,16 @@
+import { crc32 } from "node:zlib";
 import type { Owner } from "../fair_queue.ts";
 import { FairSemaphore, type Release } from "../fair_semaphore.ts";
+import { Allowance, type SharedLimit } from "../shared_limit.ts";
 
 /** The largest fractions of all request slots that a single bucket or a single folder may use. */
 const BUCKET_PART = 7 / 8, FOLDER_PART = 3 / 4;
+
+/** Limits for the requests of all threads together: to all hosts, and to each. */
+export interface SharedRequestLimits {
+  readonly all?: SharedLimit | undefined;
+  readonly hosts?: SharedLimit | undefined;
+}
 
 /**
  * Limits the number of concurrent requests. Waiting requests take turns by owner, and no owner can
@@ -11,6 +19,7 @@ const BUCKET_PART = 7 / 8, FOLDER_PART = 3 / 4;
 export class RequestLimiter {
   readonly #all: FairSemaphore;
   readonly #mostPerHost: number;
+  readonly #hostsLimit: SharedLimit | undefined;
   readonly #hosts = new Map<string, FairSemaphore>();
 
   /**
@@ -18,16 +27,19 @@ export class RequestLimiter {
    * @param mostPerHost the limit for one host. Requests to other hosts overtake those that wait for
    * a full host, so that an unresponsive receiver doesn't delay all requests.
    */
-  constructor(most: number, mostPerHost: number) {
+  constructor(most: number, mostPerHost: number, shared: SharedRequestLimits = {}) {
     this.#all = new FairSemaphore(
       [1, BUCKET_PART, FOLDER_PART].map((part) => Math.ceil(most * part)),
+      undefined,
+      new Allowance(most, shared.all),
     );
+    this.#hostsLimit = shared.hosts;
     this.#mostPerHost = mostPerHost;
   }
 
   /** Waits for a slot, and returns its release function; undefined if the signal aborts first. */
   async begin(host: string, owner: Owner, signal?: AbortSignal): Promise<Release | undefined> {
-    const places = this.#hosts.get(host) ?? new FairSemaphore([this.#mostPerHost]);
+    const places = this.#hosts.get(host) ?? this.#placesAt(host);
     this.#hosts.set(host, places);
     const leaveHost = await places.acquire(owner, signal);
     const leaveAll = leaveHost && await this.#all.acquire(owner, signal);
@@ -37,5 +49,10 @@ export class RequestLimiter {
       if (places.isIdle && this.#hosts.get(host) === places) this.#hosts.delete(host);
     };
     return leaveAll === undefined ? void end() : end;
+  }
+
+  #placesAt(host: string): FairSemaphore {
+    const most = this.#mostPerHost;
+    return new FairSemaphore([most], undefined, new Allowance(most, this.#hostsLimit, crc32(host)));
   }
 }

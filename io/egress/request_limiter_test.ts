@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { ownerOf } from "../fair_queue.ts";
+import { sharedLimit } from "../shared_limit.ts";
 import { RequestLimiter } from "./request_limiter.ts";
 
 const ONE = ownerOf("demo/a");
@@ -32,6 +33,23 @@ Deno.test("RequestLimiter starts waiting requests in order", async () => {
   for (const at of [0, 2, 3]) await end(at);
   assert.deepEqual(started, [0, 1, 2, 3, 4]);
   assert.ok((await Promise.all(all)).every(Boolean));
+});
+
+Deno.test("a RequestLimiter borrows the slots that other threads leave, and returns them", async () => {
+  const limits = [{ all: sharedLimit(4, 2) }, { hosts: sharedLimit(4, 2, 1_024) }];
+  for (const shared of limits) {
+    const requests = Array.from({ length: 8 }, (_, at) => `host bucket${at}/a`);
+    const busy = begun(new RequestLimiter(4, 4, shared), requests);
+    await settled();
+    assert.equal(busy.started.length, 4);
+    const other = begun(new RequestLimiter(4, 4, shared), requests);
+    await settled();
+    assert.equal(other.started.length, 2);
+    for (const at of [0, 1]) await busy.end(at);
+    assert.equal(busy.started.length, 4, "both are down to their even parts");
+    await busy.end(2);
+    assert.equal(busy.started.length, 5);
+  }
 });
 
 Deno.test("RequestLimiter lets others overtake those that wait for a busy host", async () => {

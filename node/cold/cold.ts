@@ -10,7 +10,8 @@ import type { Clock, Disk, DiskLock, Random } from "../../io/mod.ts";
 import { MOVES_TO } from "../../peer/mod.ts";
 import { S3_URL } from "../../protocol/mod.ts";
 import type { BackupSetup, ColdSetup } from "../../shard/mod.ts";
-import { ownersOf, type RolesConfig } from "../shard_roles.ts";
+import { OwnerLimits } from "../owner_limits.ts";
+import type { RolesConfig } from "../shard_roles.ts";
 import {
   type ColdBackend,
   ColdError,
@@ -223,7 +224,9 @@ export function coldSetupOf(
   if (nodeData.record === undefined) {
     throw new Error("invariant: a node without a formation has no cold objects");
   }
-  const shards = ownersOf(config, nodeData.journalCount);
+  const limits = new OwnerLimits(config, nodeData.journalCount);
+  // One counter is for flushes, and one for the copies of pinned objects.
+  const flushLimit = limits.sharedLimitOf(config.coldFlushMaxConcurrency, 2);
   const to = moveTargetOf(config);
   return {
     backend,
@@ -232,11 +235,12 @@ export function coldSetupOf(
     flushIntervalMs: config.coldFlushIntervalMs,
     flushMinHotBytes: config.coldFlushMinHotBytes,
     flushMaxBytes: config.coldFlushMaxBytes,
-    flushesMax: Math.max(1, Math.floor(config.coldFlushMaxConcurrency / shards)),
+    flushesMax: Math.max(1, Math.floor(limits.mostOf(config.coldFlushMaxConcurrency))),
+    ...flushLimit && { flushLimit },
     hotBytesPerGroupMax: config.coldMaxHotBytesPerGroup,
     keepsMs: config.bootstrapMaxAgeMs,
     ...config.eraseIntervalMs && { eraseMs: config.eraseIntervalMs },
-    cacheBytesMax: Math.floor(config.coldCacheBytes / shards),
+    cacheBytesMax: limits.evenPartOf(config.coldCacheBytes),
     ...(backend.kind === "s3" && process !== undefined &&
       { presence: { process, past: nodeData.lives, isMarked: nodeData.isMarked } }),
   };

@@ -17,7 +17,7 @@ const OWN_MS = 3_600_000;
  * are kept in the data directory (in memory with `--raft-memory`) until they are copied out.
  */
 export function openGroupBackups(
-  { backups, cold, directory, hotBytesMax }: ShardSetup,
+  { backups, cold, directory, hotBytesMax, rescueLimit }: ShardSetup,
   { clock, random, disk }: ShardIo,
   groups: readonly number[],
   tier: ColdTier | undefined,
@@ -36,7 +36,7 @@ export function openGroupBackups(
       : new FsColdStore({ disk, random, root: `${directory}/${FOLDER}` }),
   );
   // Without its directory, a node takes no writes, which frees as much memory as hot data may use.
-  const store = new RescueStore(held, hotBytesMax);
+  const store = new RescueStore(held, hotBytesMax, rescueLimit);
   const own = new OwnBackups(store, formation, groups, clock, log);
   // `held` defers the deletion of the objects that a backup needs until they are copied.
   return new GroupBackups({ ...common, store, users: undefined, own, keepsMs: OWN_MS });

@@ -1,4 +1,5 @@
 import { isGoneDirectory } from "../../io/mod.ts";
+import { Allowance, type SharedLimit } from "../../io/shared_limit.ts";
 import { statePartOf } from "../../storage/backups/mod.ts";
 import {
   type ByteParts,
@@ -21,13 +22,18 @@ export class RescueStore extends ColdStoreWrapper {
   readonly hold: HeldStore["hold"];
   readonly release: HeldStore["release"];
   readonly #memory: MemoryColdStore;
+  readonly #room: Allowance;
 
-  /** @param bytesMax limit for the files in memory */
-  constructor(inner: HeldStore, bytesMax: number) {
+  /**
+   * @param bytesMax limit for the files in memory
+   * @param shared the same for all shards together
+   */
+  constructor(inner: HeldStore, bytesMax: number, shared?: SharedLimit) {
     super(inner);
     this.hold = inner.hold.bind(inner);
     this.release = inner.release.bind(inner);
     this.#memory = new MemoryColdStore(bytesMax);
+    this.#room = new Allowance(bytesMax, shared);
   }
 
   override async put(
@@ -41,10 +47,9 @@ export class RescueStore extends ColdStoreWrapper {
     } catch (reason) {
       if (!(reason instanceof ColdError && isGoneDirectory(reason.cause))) throw reason;
       await this.#dropOlderStates(key);
-      if (this.#memory.bytes + size > this.#memory.capacityBytes) {
-        throw new ColdError("full", this.name, undefined, TOO_LARGE);
-      }
+      if (!this.#room.allows(size)) throw new ColdError("full", this.name, undefined, TOO_LARGE);
       await this.#memory.put(key, size, parts, signal);
+      this.#count();
     }
   }
 
@@ -63,6 +68,7 @@ export class RescueStore extends ColdStoreWrapper {
 
   override async delete(key: string, signal?: AbortSignal): Promise<void> {
     await (await this.#holderOf(key)).delete(key, signal);
+    this.#count();
   }
 
   override async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<string> {
@@ -81,5 +87,10 @@ export class RescueStore extends ColdStoreWrapper {
     for await (const other of this.#memory.list(key.slice(0, key.lastIndexOf("/") + 1))) {
       if (statePartOf(other) !== undefined) await this.#memory.delete(other);
     }
+    this.#count();
+  }
+
+  #count(): void {
+    this.#room.add(this.#memory.bytes - this.#room.used);
   }
 }

@@ -1,5 +1,6 @@
 import type { Group } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
+import { Allowance } from "../../io/shared_limit.ts";
 import { unlessAborted } from "../../storage/cold/mod.ts";
 import {
   finishedStreams,
@@ -61,6 +62,8 @@ export interface FlushedNow {
 export class Flusher implements ColdJob {
   readonly #parts: ColdParts;
   readonly #flushes = new Map<number, Flush>();
+  /** Counts `#flushes`. */
+  readonly #slots: Allowance;
   /**
    * The last flush that was only due because of its age. These run one at a time: they often have
    * thousands of short streams each, and together they would hold up appends for a second.
@@ -78,6 +81,7 @@ export class Flusher implements ColdJob {
 
   constructor(parts: ColdParts) {
     this.#parts = parts;
+    this.#slots = new Allowance(parts.tier.setup.flushesMax, parts.tier.setup.flushLimit);
   }
 
   poll(_nowMs: number, hot: HotBytes): void {
@@ -145,7 +149,7 @@ export class Flusher implements ColdJob {
   /** Starts as many flushes as allowed, for the groups that need it most. */
   #begin(): void {
     const { tier: { setup }, groups } = this.#parts;
-    if (this.#stopped || this.#flushes.size >= setup.flushesMax) return;
+    if (this.#stopped || !this.#slots.allows(1)) return;
     const isShort = this.#isMemoryShort();
     const due: { readonly group: Group; readonly urgency: number }[] = [];
     for (const group of groups) {
@@ -156,7 +160,7 @@ export class Flusher implements ColdJob {
     }
     due.sort((a, b) => b.urgency - a.urgency);
     for (const { group } of due) {
-      if (this.#flushes.size >= setup.flushesMax) return;
+      if (!this.#slots.allows(1)) return;
       const isUrgent = isShort || group.state.hotBytes >= setup.flushMinHotBytes;
       if (isUrgent) this.#start(group);
       else if (!this.#flushes.values().some((flush) => flush === this.#ageFlush)) {
@@ -174,7 +178,7 @@ export class Flusher implements ColdJob {
    */
   #flushFinished(group: Group): void {
     const { tier: { setup }, clock, groups } = this.#parts, { id, state, nowMs } = group;
-    if (!group.leads || this.#flushes.has(id) || this.#flushes.size >= setup.flushesMax) return;
+    if (!group.leads || this.#flushes.has(id) || !this.#slots.allows(1)) return;
     const { hot } = state.cold, least = streamsWorth(state, FINISHED_PART);
     if (hot.size < least || clock.monotonicMs() < (this.#finishedMs.get(id) ?? 0)) return;
     const keys = finishedStreams(hot.items(), nowMs);
@@ -182,7 +186,7 @@ export class Flusher implements ColdJob {
       return void this.#finishedMs.set(id, clock.monotonicMs() + FINISHED_CHECK_MS);
     }
     const passed = (this.#slabWasteBytes.get(id) ?? 0) + state.hotFootprint;
-    const isPartial = passed <= SLAB_WASTE_PART * (this.#hot?.bytesMax ?? 0) / groups.length;
+    const isPartial = passed <= SLAB_WASTE_PART * (this.#hot?.evenBytes ?? 0) / groups.length;
     this.#slabWasteBytes.set(id, isPartial ? passed : 0);
     this.#start(group, {
       maxBytes: setup.flushMaxBytes,
@@ -208,13 +212,14 @@ export class Flusher implements ColdJob {
    */
   #isMemoryShort(): boolean {
     if (this.#hot === undefined) return false;
-    const { bytesMax, unappliedBytes } = this.#hot;
+    const { bytesMax, evenBytes, unappliedBytes } = this.#hot;
     let bytes = unappliedBytes, leftBytes = bytesMax;
     for (const { state } of this.#parts.groups) {
       bytes += state.hotFootprint - state.cold.pinnedBytes;
       if (state.cold.pinnedBytes > 0) leftBytes -= stagedBytes(state).announced;
     }
-    return bytes > Math.max(leftBytes, bytesMax * LEFT_PART_MIN) * FLUSH_FROM;
+    // What an owner may borrow doesn't delay its flushes, or all of them together would flush late.
+    return bytes > Math.min(Math.max(leftBytes, bytesMax * LEFT_PART_MIN), evenBytes) * FLUSH_FROM;
   }
 
   #start(group: Group, options?: FlushOptions): Flush {
@@ -225,6 +230,7 @@ export class Flusher implements ColdJob {
       ended: Promise.resolve(0),
     };
     this.#flushes.set(group.id, flush);
+    this.#slots.add(1);
     const span = this.#parts.tracer?.begin("flush", { "ursula.group": group.id });
     flush.ended = this.#run(flush, options).catch((reason) => {
       if (!flush.aborting.signal.aborted) {
@@ -233,6 +239,7 @@ export class Flusher implements ColdJob {
       return 0;
     }).then((bytes) => {
       this.#flushes.delete(group.id);
+      this.#slots.add(-1);
       span?.end({ "ursula.bytes": bytes });
       // Wait for the next poll if nothing was flushed, to avoid an endless loop. Also wait if an
       // age-triggered flush left old data behind, so that it doesn't keep the thread busy.

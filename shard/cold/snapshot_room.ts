@@ -11,6 +11,7 @@
 import type { Group } from "../../group/mod.ts";
 import type { GroupState, StageObject } from "../../stream/mod.ts";
 import { FLUSH_FROM } from "../load/hot_bytes.ts";
+import type { ArrivingSnapshot } from "../load/hot_pool.ts";
 import { STAGED_AT_ONCE, STAGED_BYTES_MAX } from "./new_object.ts";
 
 /** The part of the memory beside the snapshots that stays free for appends that arrive meanwhile. */
@@ -44,6 +45,19 @@ export function stagedBytes(
     announced += object.length;
   }
   return { staged, announced };
+}
+
+/** Returns the incomplete snapshot with the most bytes in memory, if there is one. */
+export function furthestSnapshot(groups: Iterable<Group>): ArrivingSnapshot | undefined {
+  let furthest: ArrivingSnapshot | undefined;
+  for (const { state } of groups) {
+    if (state.cold.pinnedBytes === 0) continue;
+    for (const { staged, length } of stagedIn(state)) {
+      const isFurther = staged < length && staged > (furthest?.staged ?? 0);
+      if (isFurther) furthest = { staged, rest: length - staged };
+    }
+  }
+  return furthest;
 }
 
 /**

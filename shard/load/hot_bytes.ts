@@ -1,5 +1,6 @@
 import type { LogLine } from "../../io/mod.ts";
 import type { Command } from "../../stream/mod.ts";
+import type { HotPool } from "./hot_pool.ts";
 
 /**
  * Followers accept this much more than leaders. With the same limit for all, no majority could
@@ -26,13 +27,30 @@ export class HotBytes {
   refused = 0;
   readonly #bytesMax: number;
   readonly #log: LogLine;
+  readonly #pool: HotPool | undefined;
+  /** How much of the limit applied at the last check, from 0 to 1. */
+  #part = 1;
   #warned = false;
   /** Bytes of the small objects that were admitted since the last check. */
   #admittedBytes = 0;
 
-  constructor(bytesMax: number, log: LogLine) {
+  /** @param pool lowers the limit while other owners have much hot data */
+  constructor(bytesMax: number, log: LogLine, pool?: HotPool) {
     this.bytesMax = this.#bytesMax = bytesMax;
     this.#log = log;
+    this.#pool = pool;
+  }
+
+  /** The limit if all owners are equally busy. */
+  get evenBytes(): number {
+    return (this.#pool?.evenBytes ?? this.#bytesMax) * this.#part;
+  }
+
+  /** The limit for a StreamSnapshot with this many bytes in memory; undefined for a new one. */
+  snapshotBytesMax(stagedBytes: number | undefined): number {
+    const pool = this.#pool;
+    if (pool === undefined || stagedBytes === undefined) return this.bytesMax;
+    return Math.min(this.bytesMax, pool.leftBytes(this.#part) - pool.promisedBytes(stagedBytes));
   }
 
   /** Whether this node refuses commands that add data to the groups that it leads. */
@@ -60,12 +78,13 @@ export class HotBytes {
    * that a growing state can't block the deletes that would free memory.
    */
   get full(): boolean {
-    return this.bytes > this.#bytesMax * (1 + RESERVE);
+    return this.bytes > this.#limitAt(1 + RESERVE);
   }
 
   /** Sets the current number of bytes. @param part how much of the limit applies, from 0 to 1 */
   observe(appliedBytes: number, part = 1, unappliedBytes = 0): void {
-    this.bytesMax = Math.floor(this.#bytesMax * part);
+    this.#part = part;
+    this.bytesMax = Math.floor(this.#limitAt(part));
     this.bytes = appliedBytes;
     this.#admittedBytes = 0;
     this.unappliedBytes = unappliedBytes;
@@ -79,6 +98,10 @@ export class HotBytes {
         : `memory has room again: ${bytes} bytes of stream data; this node accepts writes`,
       this.#warned ? "warn" : "info",
     );
+  }
+
+  #limitAt(part: number): number {
+    return Math.min(this.#bytesMax * part, this.#pool?.leftBytes(part) ?? Infinity);
   }
 }
 

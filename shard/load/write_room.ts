@@ -2,7 +2,7 @@ import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
 import type { LogLine } from "../../io/mod.ts";
 import { FITNESS, type Fitness } from "../../peer/mod.ts";
 import { carriesObject, type Command } from "../../stream/mod.ts";
-import { hasRoomForRest } from "../cold/snapshot_room.ts";
+import { furthestSnapshot, hasRoomForRest } from "../cold/snapshot_room.ts";
 import type { ColdWork } from "../cold/work.ts";
 import type { ShardOwnFacts } from "../facts.ts";
 import type { FitnessMonitor } from "../fitness/mod.ts";
@@ -11,6 +11,7 @@ import type { LeaderBalancer } from "../replication/leader_balancer.ts";
 import type { Peers } from "../rpc/peers.ts";
 import type { DiskRoom } from "./disk.ts";
 import { addsBytes, HotBytes } from "./hot_bytes.ts";
+import type { HotPool } from "./hot_pool.ts";
 import { MemoryGuard } from "./memory_guard.ts";
 import { MemoryReserve } from "./reserve.ts";
 import { smallObjectGrowth } from "./small_objects.ts";
@@ -33,6 +34,7 @@ export class WriteRoom {
   readonly #groups: ReadonlyMap<number, Group>;
   readonly #ticks: GroupTicks;
   readonly #memory: StateMemory;
+  readonly #hotPool: HotPool | undefined;
   readonly #memoryGuard: MemoryGuard;
   readonly #reserve: MemoryReserve;
   readonly #disk: DiskRoom | undefined;
@@ -51,6 +53,7 @@ export class WriteRoom {
     groupCount: number;
     ticks: GroupTicks;
     hotBytesMax: number;
+    hotPool: HotPool | undefined;
     memory: StateMemory;
     disk: DiskRoom | undefined;
     cold: ColdWork | undefined;
@@ -64,9 +67,10 @@ export class WriteRoom {
     this.#disk = options.disk;
     this.#cold = options.cold;
     this.#fitness = options.fitness;
-    this.hot = new HotBytes(options.hotBytesMax, options.log);
+    this.#hotPool = options.hotPool;
+    this.hot = new HotBytes(options.hotBytesMax, options.log, options.hotPool);
     this.#memoryGuard = new MemoryGuard(options.memory, options.peers, options.groupCount);
-    const hotBytesPart = options.hotBytesMax / Math.max(1, options.groups.size);
+    const hotBytesPart = this.hot.evenBytes / Math.max(1, options.groups.size);
     this.#reserve = new MemoryReserve(Math.min(hotBytesPart, this.#hotBytesPerGroupMax));
   }
 
@@ -113,6 +117,10 @@ export class WriteRoom {
   update(nowMs: number): void {
     const hotBytes = this.#ticks.hotBytes + (this.#cold?.memoryBytes ?? 0);
     this.#memory.observe(nowMs, this.#ticks.stateBytes, hotBytes);
+    this.#hotPool?.publish(
+      hotBytes + this.#ticks.unappliedBytes,
+      furthestSnapshot(this.#groups.values()),
+    );
     this.hot.observe(hotBytes, this.#memory.hotPart, this.#ticks.unappliedBytes);
     this.#memoryGuard.tick();
     this.#disk?.tick?.();
@@ -163,7 +171,8 @@ export class WriteRoom {
     }
     if (carriesObject(command)) return this.#refuseSmallObject(group, command);
     if (command.type !== "stage") return undefined;
-    const bytesMax = this.hot.bytesMax - (this.#cold?.takenBytes ?? 0);
+    const stagedBytes = group.state.cold.objects.get(command.object.number)?.staged;
+    const bytesMax = this.hot.snapshotBytesMax(stagedBytes) - (this.#cold?.takenBytes ?? 0);
     const hasRoom = hasRoomForRest(this.#groups.values(), bytesMax, group, command);
     return hasRoom ? undefined : { unavailable: "overloaded" };
   }

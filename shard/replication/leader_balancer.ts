@@ -3,6 +3,7 @@ import type { LogLine } from "../../io/mod.ts";
 import { FITNESS, type Fitness, IMPAIRED, rankOf } from "../../peer/mod.ts";
 import type { MemberId, RaftStatus } from "../../raft/mod.ts";
 import { hasReplaced, nodeOf, replaces } from "../../storage/member.ts";
+import { usualLeaderOf } from "../assignment.ts";
 import type { FitnessMonitor } from "../fitness/mod.ts";
 import { connectedMember, type Peers } from "../rpc/peers.ts";
 import {
@@ -404,7 +405,7 @@ function preferredOf(
     .filter((member) => place === undefined || place.voters.includes(member))
     .sort((one, other) => nodeOf(one) - nodeOf(other));
   if (place?.leader !== undefined && voters.includes(place.leader)) return place.leader;
-  return voters[group % voters.length] ?? id;
+  return usualLeaderOf(group, voters) ?? id;
 }
 
 /** All voters except this node's. */
