@@ -131,12 +131,21 @@ export const OTHERS_SHARE_MAX = 0.1;
 /** How often a measurement is repeated if other processes disturbed it. */
 const REPEATS_MAX = 2;
 
-/** Measures on an idle machine. Repeats a disturbed measurement, and keeps the least disturbed. */
-async function measureQuietly(subject: Subject, patienceMs: number): Promise<Figures> {
+function measureQuietly(subject: Subject, patienceMs: number): Promise<Figures> {
+  return leastDisturbed(async () => {
+    await quiet(OTHERS_SHARE_MAX, patienceMs);
+    return measureOnce(subject);
+  }, patienceMs);
+}
+
+/** Repeats a disturbed measurement unless `patienceMs` is 0, and keeps the least disturbed. */
+export async function leastDisturbed(
+  measure: () => Promise<Figures>,
+  patienceMs: number,
+): Promise<Figures> {
   let best: Figures | undefined;
   for (let tries = 0; tries <= (patienceMs > 0 ? REPEATS_MAX : 0); tries++) {
-    await quiet(OTHERS_SHARE_MAX, patienceMs);
-    const figures = await measureOnce(subject);
+    const figures = await measure();
     if (best === undefined || (figures[OTHERS] ?? 0) < (best[OTHERS] ?? 0)) best = figures;
     if ((best[OTHERS] ?? 0) <= OTHERS_SHARE_MAX) break;
   }

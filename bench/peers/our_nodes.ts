@@ -45,8 +45,14 @@ interface NodesOptions {
   readonly nodes?: number;
   /** Raft groups; left out for the server's default. */
   readonly groups?: number | undefined;
-  /** Shards of each node. With several, nodes start on all cores. @default 1 */
+  /** The voters of each group; left out for all nodes. */
+  readonly replicas?: number | undefined;
+  /** Shards of each node. @default 1 */
   readonly shards?: number;
+  /** The cores that the nodes may use. Defaults to all with several shards, or else to one. */
+  readonly cores?: readonly number[];
+  /** The program and its first arguments, in place of those of `runtime`. */
+  readonly program?: readonly string[];
   /** More flags for each node, and their secrets. */
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>> | undefined;
@@ -60,7 +66,10 @@ export class OurNodes implements RunningNodes {
   readonly #peerPorts: readonly number[];
   readonly #scratch: string;
   readonly #groups: number | undefined;
+  readonly #replicas: number | undefined;
   readonly #shards: number;
+  readonly #cores: NodesOptions["cores"];
+  readonly #program: NodesOptions["program"];
   readonly #runtime: NodesOptions["runtime"];
   readonly #flags: readonly string[];
   readonly #env: NodesOptions["env"];
@@ -69,11 +78,15 @@ export class OurNodes implements RunningNodes {
 
   private constructor(
     scratch: string,
-    { nodes = NODES, groups, runtime, flags = [], env, shards = 1 }: NodesOptions,
+    options: NodesOptions,
   ) {
+    const { nodes = NODES, groups, runtime, flags = [], env, shards = 1 } = options;
     this.#scratch = scratch;
     this.#groups = groups;
+    this.#replicas = options.replicas;
     this.#shards = shards;
+    this.#cores = options.cores ?? (shards > 1 ? CORES : undefined);
+    this.#program = options.program;
     this.#runtime = runtime;
     this.#flags = flags;
     this.#env = env;
@@ -86,7 +99,7 @@ export class OurNodes implements RunningNodes {
     const cluster = new OurNodes(await scratchFolder(), options);
     try {
       await Promise.all(cluster.#ports.map((_, at) => cluster.startNode(at)));
-      await cluster.until(async () => await cluster.#isSpread());
+      await cluster.spreadLeaders();
       return cluster;
     } catch (reason) {
       await cluster.stop();
@@ -112,9 +125,8 @@ export class OurNodes implements RunningNodes {
       "--raft-peer",
       `${other + 1}=http://127.0.0.1:${port},cluster=127.0.0.1:${this.#peerPorts[other]}`,
     ]);
-    const [command = "", ...first] = this.#runtime === "Node"
-      ? await fromNpmPackage()
-      : [START.program, ...START.args];
+    const [command = "", ...first] = this.#program ??
+      (this.#runtime === "Node" ? await fromNpmPackage() : [START.program, ...START.args]);
     this.#nodes[at] = await startProcess({
       command,
       args: [
@@ -126,10 +138,11 @@ export class OurNodes implements RunningNodes {
         ...["--core-count", String(this.#shards)],
         ...["--data-dir", `${this.#scratch}/${at}`],
         ...(this.#groups === undefined ? [] : ["--raft-group-count", String(this.#groups)]),
+        ...(this.#replicas === undefined ? [] : ["--replicas", String(this.#replicas)]),
         ...this.#flags,
       ],
       cwd: ROOT,
-      cores: cores ?? (this.#shards > 1 ? CORES : undefined),
+      cores: cores ?? this.#cores,
       env: this.#env,
       port: this.#ports[at] ?? 0,
       prefix: this.prefix,
@@ -166,11 +179,27 @@ export class OurNodes implements RunningNodes {
       if (!isDeepStrictEqual(now, leaders)) [leaders, changedMs] = [now, performance.now()];
       return performance.now() - changedMs >= SETTLED_MS;
     });
-    return (key) => {
-      const port = this.#ports[(leaders.get(groupOf(key, this.#groups ?? GROUPS)) ?? 0) - 1];
-      if (port === undefined) throw new Error(`${key} has no leader (${this.#found[0]})`);
-      return port;
-    };
+    return (key) => this.#leaderPort(key, leaders);
+  }
+
+  /**
+   * Like {@linkcode leaders}, but only waits until every node is ready, each group has all its
+   * voters, and each node leads as many groups as the others, give or take one.
+   */
+  async spreadLeaders(): Promise<(key: string) => number> {
+    const voters = this.#replicas ?? this.#ports.length;
+    let leaders = new Map<number, number | null>();
+    await this.until(async () => {
+      const reports = await Promise.all(this.#ports.map((_, at) => this.groups(at)));
+      const led = reports.map((groups = [], at) =>
+        groups.filter((group) => group.leader_id === at + 1 && group.voters.length === voters)
+      );
+      leaders = new Map(led.flat().map(({ id, leader_id }) => [id, leader_id]));
+      if (reports.includes(undefined) || leaders.size < (this.#groups ?? GROUPS)) return false;
+      const counts = led.map(({ length }) => length);
+      return Math.max(...counts) - Math.min(...counts) <= 1;
+    });
+    return (key) => this.#leaderPort(key, leaders);
   }
 
   /** Polls until a condition holds. @throws {Error} after the timeout */
@@ -190,20 +219,11 @@ export class OurNodes implements RunningNodes {
     await Deno.remove(this.#scratch, { recursive: true });
   }
 
-  /**
-   * Whether every node is ready, all nodes are voters of each group, and each node leads as many
-   * groups as the others, give or take one.
-   */
-  async #isSpread(): Promise<boolean> {
-    const reports = await Promise.all(this.#ports.map((_, at) => this.groups(at)));
-    const voters = this.#ports.length;
-    const led = reports.map((groups, at) =>
-      groups?.filter((group) => group.leader_id === at + 1 && group.voters.length === voters)
-        .length ?? -1
-    );
-    const count = led.reduce((sum, groups) => sum + groups);
-    if (led.includes(-1) || count < (this.#groups ?? GROUPS)) return false;
-    return Math.max(...led) - Math.min(...led) <= 1;
+  /** @param leaders the id of each group's leader */
+  #leaderPort(key: string, leaders: ReadonlyMap<number, number | null>): number {
+    const port = this.#ports[(leaders.get(groupOf(key, this.#groups ?? GROUPS)) ?? 0) - 1];
+    if (port === undefined) throw new Error(`${key} has no leader (${this.#found[0]})`);
+    return port;
   }
 }
 

@@ -18,7 +18,23 @@ export const GROUPS = 16;
 const TRIES = 300;
 const TRY_MS = 100;
 
-function configuration(node: number, ports: readonly number[], scratch: string): string {
+/** Options of a cluster. */
+interface UrsulaOptions {
+  /** The cores that each node is configured for. @default 1 */
+  readonly coreCount?: number;
+  /** The cores that the nodes may use. Defaults to the core of all servers. */
+  readonly cores?: readonly number[];
+  /** A program and its arguments, which start each node's command. */
+  readonly launcher?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+function configuration(
+  node: number,
+  ports: readonly number[],
+  scratch: string,
+  coreCount: number,
+): string {
   const peers = ports.map((port, at) =>
     `[[raft.peers]]\nnode_id = ${at + 1}\nurl = "http://127.0.0.1:${port}"\n`
   );
@@ -27,7 +43,7 @@ listen = "127.0.0.1:${ports[node - 1]}"
 admin_listen = "127.0.0.1:${freePort()}"
 cluster_id = "bench"
 [runtime]
-core_count = 1
+core_count = ${coreCount}
 cpu_affinity = false
 [raft]
 node_id = ${node}
@@ -38,15 +54,18 @@ fsync = "always"
 ${peers.join("")}`;
 }
 
-async function start(): Promise<RunningNodes> {
+/** Starts three nodes, and waits until every group has a leader. */
+export async function startUrsulaNodes(
+  { coreCount = 1, cores, launcher = [], env }: UrsulaOptions = {},
+): Promise<RunningNodes> {
   const ports = Array.from({ length: NODES }, freePort);
   const scratch = await scratchFolder();
   const prefix = `/${BUCKET}/`;
   const begun = ports.map(async (port, at) => {
     const file = `${scratch}/${at + 1}.toml`;
-    await Deno.writeTextFile(file, configuration(at + 1, ports, scratch));
-    const args = ["server", "-c", file];
-    return await startProcess({ command: peerProgram(PROGRAM), args, port, prefix });
+    await Deno.writeTextFile(file, configuration(at + 1, ports, scratch, coreCount));
+    const [command = "", ...args] = [...launcher, peerProgram(PROGRAM), "server", "-c", file];
+    return await startProcess({ command, args, cores, env, port, prefix });
   });
   const cluster = await startNodes(prefix, scratch, begun);
   if (!await isServing(cluster)) {
@@ -108,5 +127,5 @@ async function leaderAmong(nodes: readonly Running[], path: string): Promise<Run
 export const ursulaNodes: Peer<RunningNodes> = {
   name: "Ursula in Rust, three nodes, to leaders",
   absent: () => programIsAbsent(PROGRAM, CRATE),
-  start,
+  start: () => startUrsulaNodes(),
 };
