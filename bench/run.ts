@@ -11,6 +11,7 @@ import { stopAll } from "./peers/process.ts";
 import { type Chapter, markdown } from "./report.ts";
 import { ROUNDS_MIN, saveResult } from "./results.ts";
 import type { Sample } from "./samples.ts";
+import { type Choices, choicesOf, SCALING_OPTIONS, SCALING_USAGE } from "./scaling/choices.ts";
 import { failover } from "./scenarios/failover.ts";
 import { reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
 import { firstLoad } from "./scenarios/first_load.ts";
@@ -24,8 +25,8 @@ import { multiWrite, tokenCost } from "./scenarios/many_answers.ts";
 import { overload } from "./scenarios/overload.ts";
 import { parked } from "./scenarios/parked.ts";
 import { routes } from "./scenarios/routes.ts";
+import { scaling } from "./scenarios/scaling.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
-import { shardBalance } from "./scenarios/shard_balance.ts";
 import { start } from "./scenarios/start.ts";
 import { startMemory } from "./scenarios/start_memory.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
@@ -47,9 +48,10 @@ const PUBLISHED: Scenario[] = [
   threeNodes,
   jobQueue,
   firstLoad,
+  scaling,
 ];
 /** These have no table. They show whether a change has made something worse. */
-const CHECKS: Scenario[] = [greedy, overload, shardBalance, parked, startMemory];
+const CHECKS: Scenario[] = [greedy, overload, parked, startMemory];
 const SCENARIOS = [...PUBLISHED, ...CHECKS];
 
 /** The length of a round, unless a scenario has its own. */
@@ -73,7 +75,9 @@ options:
   --patience N  seconds to wait for other processes to leave the cores alone (30)
   --save        save each scenario for bench/README.md as it ends; not with --seconds
   --json        print JSON instead of Markdown
-  --help        this text`;
+  --help        this text
+
+${SCALING_USAGE}`;
 
 /** The exit code after an interrupt. */
 const INTERRUPTED = 130;
@@ -105,10 +109,26 @@ function commandLine() {
         save: { type: "boolean", default: false },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },
+        ...SCALING_OPTIONS,
       },
     });
   } catch (error) {
     fail(`${error instanceof Error ? error.message : error}\n\n${USAGE}`);
+  }
+}
+
+/** The options of `scaling` change what it measures, so its results don't fit its table. */
+function scalingChoices(
+  values: ReturnType<typeof commandLine>["values"],
+  all: Scenario[],
+): Choices {
+  const given = Object.keys(SCALING_OPTIONS).find((name) => name in values);
+  if (given !== undefined && values.save) fail(`--save uses the published set-up, not --${given}`);
+  if (given !== undefined && !all.includes(scaling)) fail(`--${given} is only for scaling`);
+  try {
+    return choicesOf(values);
+  } catch (error) {
+    fail(error instanceof Error ? error.message : String(error));
   }
 }
 
@@ -139,6 +159,7 @@ async function main(): Promise<void> {
   const rounds = values.rounds === undefined ? undefined : positive("rounds", values.rounds);
   const length = values.seconds === undefined ? undefined : positive("seconds", values.seconds);
   const patienceMs = seconds("patience", values.patience) * 1000;
+  const choices = scalingChoices(values, scenarios);
   for (const scenario of values.save ? scenarios : []) {
     const { name, roundsMin = ROUNDS_MIN } = scenario;
     if (!PUBLISHED.includes(scenario)) fail(`${name} has no table, so there is nothing to save`);
@@ -147,7 +168,8 @@ async function main(): Promise<void> {
       fail(`--save needs ${roundsMin} rounds or more for ${name}`);
     }
   }
-  const unfit = machineIsUnfit() ?? await wrkIsAbsent();
+  const needsWrk = scenarios.some(({ withoutWrk }) => !withoutWrk);
+  const unfit = machineIsUnfit() ?? (needsWrk ? await wrkIsAbsent() : undefined);
   if (unfit !== undefined) fail(unfit);
 
   const chapters: Chapter[] = [];
@@ -158,6 +180,7 @@ async function main(): Promise<void> {
       rounds: rounds ?? scenario.roundsMin ?? ROUNDS_MIN,
       seconds: length ?? scenario.seconds ?? SECONDS,
       patienceMs,
+      scaling: choices,
       progress: (line) => console.error(`  ${line}`),
     };
     const beganMs = performance.now();
