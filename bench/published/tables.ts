@@ -28,6 +28,7 @@ import {
   SPREAD,
   TOKEN_WRITERS,
 } from "./figures.ts";
+import { withScalingTable } from "./scaling.ts";
 import { standings, STANDINGS_HEAD } from "./standings.ts";
 
 /** A table with a row for each subject of a scenario, and a column for each figure. */
@@ -188,6 +189,7 @@ export function benchmarksPage(): string {
     ]);
     page = withTable(page, heading, [corner, ...Object.keys(columns)], cells);
   }
+  page = withScalingTable(page, readResults().scaling?.values);
   page = withTable(page, "Requests", ROUTES_HEAD, requests());
   page = withTable(page, "Summary", STANDINGS_HEAD, standings());
   return withTable(page, "Method", RUNS_HEAD, runs());
