@@ -10,7 +10,17 @@ function budgetOf(cores: number) {
 }
 
 Deno.test("an owner in a cluster may use as much as if three in eight shards were owners", () => {
-  const rows = [[2, 1], [3, 1], [4, 1], [6, 2], [8, 3], [12, 4], [16, 6], [32, 12]] as const;
+  const rows = [
+    [2, 1],
+    [3, 1],
+    [4, 1],
+    [6, 2],
+    [8, 3],
+    [9, 3],
+    [14, 5],
+    [16, 6],
+    [32, 12],
+  ] as const;
   for (const [cores, divisor] of rows) {
     const budget = budgetOf(cores), limits = new OwnerLimits({ cores, cluster }, Infinity);
     const memory = limits.memoryOf(budget);

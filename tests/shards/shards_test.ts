@@ -32,7 +32,7 @@ Deno.test("nodes with 1 to 8 shards lose nothing through kills and a replacement
       await grown.listening();
       await ctlJson(["replace-node", "--node", "3", "--config", config]);
       await grown.ready();
-      assert.deepEqual(await Promise.all(cluster.nodes.map(journalsIn)), [4, 1, 2]);
+      assert.deepEqual(await Promise.all(cluster.nodes.map(journalsIn)), [3, 1, 2]);
       // Every write now needs both nodes with several owners.
       await cluster.node(2).kill();
       await load.progress();
