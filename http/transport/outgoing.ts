@@ -390,6 +390,7 @@ class OutgoingBody implements BodySource {
   #hasMoved = true;
   #isFetching = false;
   #isStopped = false;
+  #isCancelled = false;
 
   /**
    * @param onEnd called if the body ends early
@@ -414,7 +415,10 @@ class OutgoingBody implements BodySource {
           this.#controller = controller;
         },
         pull: () => this.#pull(),
-        cancel: () => this.#onEnd(),
+        cancel: () => {
+          this.#isCancelled = true;
+          this.#onEnd();
+        },
       },
       { highWaterMark: 0 },
     );
@@ -455,6 +459,8 @@ class OutgoingBody implements BodySource {
   }
 
   #break(reason: unknown): void {
+    // The connection of a cancelled body may already carry another response.
+    if (this.#isCancelled) return;
     this.#onEnd();
     this.#stalled.cutOff(this.stream, () => this.#controller.error(reason));
   }

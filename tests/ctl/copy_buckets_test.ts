@@ -62,7 +62,10 @@ for (const id of ["events", "renamed"]) {
       const { stdout, stderr } = await followed(...urls);
       assert.deepEqual(await settingsOf(to, id), before);
       for (const text of [stdout, stderr]) {
-        assert.match(text, /retention, default TTL and quotas; set them .* keeps another fold/);
+        assert.match(
+          text,
+          /retention, default TTL and quotas; .* set it with ursulactl retain; it keeps another fold/,
+        );
       }
     }
     assert.equal((await must(to, "HEAD", `/${id}/clicks`)).headers.get("stream-max-age"), "900");

@@ -163,7 +163,7 @@ Deno.test("a copy names the settings that a bucket in use doesn't get", async ()
   await new Ursula(from.url).bucket("users").setQuota("kim", "1GB");
   await store(to, "sam/a", 1);
   const { stdout } = await operating(to).run("copy", `${from.url}/users`, "/");
-  assert.match(stdout, /^.users: .* quotas; set them/m);
+  assert.match(stdout, /^.users: .* quotas; .* set it with ursulactl retain/m);
 });
 
 Deno.test("a full folder can still replace a scheduled message", async () => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { needing } from "../../platform.ts";
-import { SMALL, startServer } from "../../server.ts";
+import { isOnNode, SMALL, startServer } from "../../server.ts";
 import { Api } from "../client.ts";
 
 const LENGTH = 16_000_000;
@@ -24,7 +24,11 @@ Deno.test(
       // The headers come first.
       while (length < 2 * bytes.length) length += await socket.read(bytes) ?? 0;
       await api.delete(path);
-      for (let read; (read = await socket.read(bytes)) !== null;) length += read;
+      const readRest = async (): Promise<void> => {
+        for (let read; (read = await socket.read(bytes)) !== null;) length += read;
+      };
+      // Deno can't tell whether the client speaks HTTP/1.0, which would take a close for the end.
+      await (isOnNode ? readRest() : assert.rejects(readRest, Deno.errors.ConnectionReset));
       assert.ok(length < LENGTH, `${length} bytes`);
     }
     await server.stop();
