@@ -34,7 +34,7 @@ Deno.test("ownersOf() is no multiple of 3 or 5 in a cluster, except with eight s
   }
 });
 
-Deno.test("with 3 or 5 voters, no owner leads much more than its even share", () => {
+Deno.test("with 3 or 5 voters, no owner leads much more than its even share", async () => {
   const cores = fc.integer({ min: 1, max: 128 }).filter((cores) => cores !== 8),
     groups = fc.integer({ min: 1, max: 1_024 });
   const isEven = (cores: number, raftGroupCount: number, voters: number) => {
@@ -47,7 +47,7 @@ Deno.test("with 3 or 5 voters, no owner leads much more than its even share", ()
       assert.ok(most <= Math.ceil(led.length / owners) + 1, `${most} of ${led.length}`);
     }
   };
-  fc.assert(fc.property(cores, groups, fc.constantFrom(3, 5), isEven), { numRuns: 1_000 });
+  await fc.assert(fc.property(cores, groups, fc.constantFrom(3, 5), isEven), { numRuns: 1_000 });
 });
 
 Deno.test("connectionWeightOf() gives fewer connections to shards with groups", () => {
