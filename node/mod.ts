@@ -37,6 +37,7 @@ export {
   memoryWarning,
   narrowPatternWarnings,
 } from "./config/mod.ts";
+export { withStoredGroupCount } from "./formation/group_count.ts";
 export { listenForOldCluster } from "./formation/old_cluster.ts";
 export { createLog, type Log } from "./log.ts";
 export { type MemoryBudget, memoryBudgetOf } from "./memory_budget.ts";

@@ -43,6 +43,7 @@ import {
   type ShardRuntime,
   stagesOf,
   withKnownNodes,
+  withStoredGroupCount,
 } from "../node/mod.ts";
 import { DataDirectory } from "../storage/data_directory.ts";
 import { closeMachine, type Machine, openColdOf, systemMachine } from "./machine.ts";
@@ -173,10 +174,11 @@ async function prepareParts(
   const { clock, random, disk } = machine;
   const network = machine.networkOf(security.setup);
   const basics = { clock, random, disk, network, ...machine.probe?.io };
+  const own = await withStoredGroupCount(given, basics, lineLogOf(log));
   const ports = ownsPorts
     ? new JoiningPorts({ config: given, machine, security, gate, log: lineLogOf(log) })
     : undefined;
-  const config = await withKnownNodes(given, basics, lineLogOf(log), (why) => ports?.show(why))
+  const config = await withKnownNodes(own, basics, lineLogOf(log), (why) => ports?.show(why))
     .finally(() => ports?.close());
   const tracer = await machine.openTracer(VERSION);
   const memory = memoryBudgetOf(config, machine.memoryBytes(), machine.heap?.limitBytes());

@@ -11,6 +11,7 @@ import process from "node:process";
 import manifest from "../deno.json" with { type: "json" };
 import { trustAuthorities } from "../io/authorities.ts";
 import { ignoreDebugSignal } from "../io/debug_signal.ts";
+import { systemDisk } from "../io/disk.ts";
 import { availableResources } from "../io/machine.ts";
 import { messageOf, noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.js";
@@ -22,6 +23,7 @@ import { createLog, type Log } from "../node/log.ts";
 import { needsLargerHeap, needsSmallerHeap } from "../node/memory_budget.ts";
 import { ownersOf } from "../node/shard_roles.ts";
 import { decodeText } from "../protocol/mod.ts";
+import { readIdentity } from "../storage/identity.ts";
 import { exit, EXIT_FATAL, exitWithin } from "./exit.ts";
 import { launchProgram, memoryOf } from "./launch.ts";
 import { type ProgramNode, startNodeInThread } from "./node_thread.ts";
@@ -98,10 +100,13 @@ export async function main(): Promise<void> {
   let node: ProgramNode;
   let address: ListenAddress;
   let admin: ListenAddress;
+  let raftGroupCount: number;
   const starting = start(config, log);
   reloadOnSignal(starting);
   try {
     node = await starting;
+    const stored = config.raftMemory ? undefined : await readIdentity(systemDisk, config.dataDir);
+    raftGroupCount = stored?.groupCount ?? config.raftGroupCount;
     admin = await node.listenAdmin();
     address = await node.listen();
   } catch (reason) {
@@ -117,7 +122,7 @@ export async function main(): Promise<void> {
   // lines may send a signal as soon as it sees them.
   stopOnSignals(node, unwatchNpm);
   // Not awaited, because a pipe with a stalled reader would block the node.
-  void print(startUpLines(config, address, admin));
+  void print(startUpLines({ ...config, raftGroupCount }, address, admin));
   const failure = await node.closed;
   await end(failure === undefined ? 0 : exitCodeOf(failure));
 }

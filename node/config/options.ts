@@ -138,7 +138,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: 64,
     help: "Number of Raft groups",
     details:
-      "It can't change once there is data. See [How many groups](how-it-works.md#how-many-groups).",
+      "It can't change once there is data, so the default and a profile's value only apply to a new data directory. See [How many groups](how-it-works.md#how-many-groups).",
   },
   clusterId: {
     flag: "cluster-id",

@@ -290,7 +290,9 @@ function layer(given: readonly Given[], machine: Machine): Omit<ResolvedConfig, 
   const clusterListen = cluster.listen ?? options.clusterListen;
   const adminListen = adminListenOf(options);
   const cores = origins.cores === "default" && defaultCores(machine, options.maxMemoryBytes);
-  const config: Config = { ...options, ...cores, ...cold, adminListen, clusterListen, cluster };
+  const groups = explicit.raftGroupCount === undefined && { hasUsualGroupCount: true } as const;
+  const derived = { ...cores, ...groups, ...cold, adminListen, clusterListen, cluster };
+  const config: Config = { ...options, ...derived };
   // The cast is safe: `defaults` and the loop above set every key.
   return { config, origins: origins as Record<OptionKey, string> };
 }

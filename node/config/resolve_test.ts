@@ -234,7 +234,10 @@ Deno.test("OPTIONS reads back every default and every value of a profile", async
   for (const profile of ["none", ...Object.keys(PROFILES)]) {
     // Only a node with S3 accepts the default interval of backups as an option.
     const s3 = { "cold-backend": "s3", "cold-s3-bucket": "ursula" };
-    const { config } = await resolve({ flags: { profile, ...s3 } });
+    const resolved = await resolve({ flags: { profile, ...s3 } });
+    // A number of groups that is read back is explicit.
+    const { hasUsualGroupCount, ...config } = resolved.config;
+    assert.equal(hasUsualGroupCount, true);
     const { cluster: _, raftClusterConfig: __, ...input } = config;
     assert.deepEqual(configFromInput(input, machine), config);
     const asText = OPTION_KEYS.filter((key) => config[key] !== undefined).map((key) => {

@@ -281,6 +281,8 @@ export interface Config extends Omit<OptionValues, keyof ColdConfig | "adminList
   readonly cluster: ClusterConfig;
   /** A line for the log, if the default of `cores` leaves some of the machine's cores unused. */
   readonly coresNotice?: string;
+  /** Set if a profile or the default has chosen `raftGroupCount`, so that stored data overrides it. */
+  readonly hasUsualGroupCount?: true;
 }
 
 /** Options that `createNode()` doesn't accept. Pass a cluster file's values directly instead. */

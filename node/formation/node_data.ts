@@ -380,7 +380,7 @@ function fixedBy(config: NodeDataConfig) {
 }
 
 /** Whether no data can be in the directory yet. */
-function isUnused(found: Identity): boolean {
+export function isUnused(found: Identity): boolean {
   return !found.hasStarted && (found.formation === undefined || wasAlone(found));
 }
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Disk, LogLine } from "../../io/mod.ts";
+import { type Disk, type LogLine, namesIn } from "../../io/mod.ts";
 import {
   type Identity,
   IDENTITY_FILE,
@@ -77,6 +77,16 @@ export async function restoredIn(
   if (restored === undefined || raftMemory) return undefined;
   const folder = `${dataDir}/${RESTORED}${restored}`;
   return await readIdentity(disk, folder) === undefined ? undefined : folder;
+}
+
+/** The identity of data that the node has set aside; undefined without any. */
+export async function identitySetAside(
+  config: Pick<Config, "dataDir" | "restored" | "raftMemory">,
+  disk: Disk,
+): Promise<Identity | undefined> {
+  const lost = (await namesIn(disk, config.dataDir)).find((name) => name.startsWith(LOST));
+  const folder = await restoredIn(config, disk) ?? (lost && `${config.dataDir}/${lost}`);
+  return folder === undefined ? undefined : await readIdentity(disk, folder);
 }
 
 /** Why the node has moved its data to this folder; undefined if it hasn't. */

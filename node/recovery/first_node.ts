@@ -9,13 +9,12 @@
  */
 
 import type { LogLine } from "../../io/mod.ts";
-import { openColdStore } from "../../storage/cold/mod.ts";
-import { coldBackendOf } from "../cold/cold.ts";
 import type { Config } from "../config/mod.ts";
 import { callAsGuest, type Guest, listenAsGuest } from "../placement/guest.ts";
 import { hasReplicas, type PlacedNode } from "../placement/table.ts";
 import type { Io } from "../runtime.ts";
-import { Recovery } from "./recovery.ts";
+import { EarlyRecovery } from "./early_recovery.ts";
+import type { Recovery } from "./recovery.ts";
 
 const BY_HAND = "start the node that should recover it without --join";
 
@@ -41,24 +40,15 @@ export class WaitingNode {
 
   /** Begins to tell others that this node waits. @throws Error if its address is in use */
   static async open(config: Config, guest: Guest, io: Io, log: LogLine): Promise<WaitingNode> {
-    const backend = coldBackendOf(config);
-    const shared = backend?.kind === "s3" ? await openColdStore(backend, io) : undefined;
-    const nodeData = {
-      record: undefined,
-      directory: undefined,
-      journalCount: 0,
-      hasStarted: false,
-    };
-    const recovery = Recovery.of({ config, nodeData, shared, io, log });
+    const early = await EarlyRecovery.open(config, io, log);
     const waiting: Waiting = { refused: "it has no data either", waiting: guest.storeId };
     const reply = new TextEncoder().encode(JSON.stringify(waiting));
     const { listen } = config.cluster;
     const plane = listen &&
       await listenAsGuest(guest, listen, { onCall: (_, respond) => respond(reply) });
-    return new WaitingNode(guest, recovery, async () => {
-      recovery?.close();
+    return new WaitingNode(guest, early.recovery, async () => {
+      early.close();
       await plane?.close();
-      await shared?.close();
     });
   }
 

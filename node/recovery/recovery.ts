@@ -114,6 +114,18 @@ export class Recovery {
   }
 
   /**
+   * Returns the source's number of groups; undefined if the source isn't there.
+   *
+   * @throws Error if it can't be read
+   */
+  async groupCountOfSource(): Promise<number | undefined> {
+    const found = await this.#find(this.#options.config.recover ?? "");
+    if (typeof found === "string") return undefined;
+    found.close();
+    return found.groupCount;
+  }
+
+  /**
    * The nodes in the lost cluster's table; none if it had no table, or hasn't been found yet.
    *
    * @throws Error if the source is damaged or can't be read
