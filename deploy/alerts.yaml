@@ -324,15 +324,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} responds with status 500."
           runbook: docs/alerts.md#ursulaerrors
-      - alert: UrsulaEventLoopSlow
+      - alert: UrsulaNearCapacity
+        # The event loop's delay also covers swapping, and systems that don't report CPU time.
         expr: >-
+          max by (instance) (avg_over_time(ursula_near_capacity[5m]) > 0.5 or
           histogram_quantile(0.99, sum by (instance, core, le)
-          (rate(ursula_event_loop_delay_seconds_bucket[5m]))) > 0.2
+          (rate(ursula_event_loop_delay_seconds_bucket[5m]))) > 0.2)
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "Core {{ $labels.core }} of {{ $labels.instance }} is busy: work waits {{ $value | humanizeDuration }} (p99)."
-          runbook: docs/alerts.md#ursulaeventloopslow
+          summary: "{{ $labels.instance }} is near its capacity. ursulactl status says what helps."
+          runbook: docs/alerts.md#ursulanearcapacity
   - name: ursula-subscriptions
     rules:
       - alert: UrsulaEventsWait

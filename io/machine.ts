@@ -18,7 +18,8 @@ const CGROUPS_FOLDER = "/sys/fs/cgroup";
 
 /**
  * Number of CPU cores that this process can use. A cgroup can limit the CPU time to less than the
- * machine has. Parts of a core are rounded up.
+ * machine has. Parts of a core are rounded up here, but `availableParallelism()` has already rounded
+ * them down if the runtime has found the limit.
  *
  * In v2, `cpu.max` contains `QUOTA PERIOD`, and the quota is `max` without a limit
  * (docs.kernel.org, admin-guide/cgroup-v2, "CPU Interface Files"). In v1, there is a file for each,

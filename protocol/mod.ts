@@ -33,6 +33,7 @@ export { impairmentsOf, impairmentsText } from "./health/impairments.ts";
 export * from "./health/codes.ts";
 export { IF_GONE } from "./health/directories.ts";
 export * from "./health/lockouts.ts";
+export { busiestShare } from "./admin/busy_share.ts";
 export {
   largestUse,
   MEMORY_WARNING_PART,

@@ -1,4 +1,5 @@
 import type { Group } from "../group/mod.ts";
+import type { CoreTime } from "../io/mod.ts";
 import type { Fitness, PeerProblem, PeerReport } from "../peer/mod.ts";
 import type { BusyStreamList, Health, LimitName, Transfer } from "../protocol/mod.ts";
 import type { HaltReason } from "../raft/mod.ts";
@@ -141,6 +142,40 @@ export interface PlaneFacts {
   readonly erasedWithinMs?: number | undefined;
   /** Tokens that were used in the last minute, and when. */
   readonly tokensUsed?: readonly (readonly [id: string, wallMs: number])[];
+  /** The totals from which the first shard calculates `load`. */
+  readonly work?: WorkFacts;
+  /** The node's recent load. Only set on the first shard. */
+  readonly load?: NodeLoad | undefined;
+}
+
+/** What a shard's thread has done since its start. */
+export interface WorkFacts {
+  /** Index of the shard. */
+  readonly shard: number;
+  /** Undefined if the system doesn't tell. */
+  readonly coreTime: CoreTime | undefined;
+  /** How late timers were: a histogram, see `load/durations.ts`. */
+  readonly loopDelay: Float64Array;
+  /** The applied index of each of its groups. */
+  readonly applied: readonly (readonly [group: number, index: number])[];
+}
+
+/** How busy a shard was in the last seconds. */
+export interface ShardLoad {
+  /** Index of the shard. */
+  readonly shard: number;
+  /** The share of the time in which its thread ran or waited for a core, from 0 to 1. */
+  readonly busy: number;
+  /** The share of the time in which it waited for a core. */
+  readonly waiting: number;
+}
+
+/** How busy a node was in the last seconds. */
+export interface NodeLoad {
+  /** Empty at first, and if the system doesn't tell the CPU time of threads. */
+  readonly shards: readonly ShardLoad[];
+  /** If the node is near its capacity: why, and what helps. */
+  readonly warning: string | undefined;
 }
 
 /** A shard's server for clients and operators. */

@@ -31,7 +31,13 @@ import { ObjectNumbers } from "./cold/object_numbers.ts";
 import { ownResult } from "./cold/ranges.ts";
 import type { Sweeper } from "./cold/sweeper.ts";
 import type { ColdWork } from "./cold/work.ts";
-import { factsOf, type GroupFacts, type JournalFacts, type ShardOwnFacts } from "./facts.ts";
+import {
+  factsOf,
+  type GroupFacts,
+  type JournalFacts,
+  type ShardOwnFacts,
+  type WorkFacts,
+} from "./facts.ts";
 import type { FitnessMonitor } from "./fitness/mod.ts";
 import { GroupTicks } from "./group_ticks.ts";
 import type { CoreContention, Lane } from "./lane.ts";
@@ -377,6 +383,16 @@ export class Shard {
     const facts = factsOf(this.group(group), this.#index, this.cold, stalled, this.nowMs);
     const { fullNode } = this.balancer.obstacleOf(group) ?? {};
     return fullNode === undefined ? facts : { ...facts, fullNode };
+  }
+
+  /** What the shard's thread has done. This is much faster than `report()`. */
+  work(): WorkFacts {
+    return {
+      shard: this.#index,
+      coreTime: this.#clock.coreTime?.(),
+      loopDelay: this.#loopDelay.cells,
+      applied: Array.from(this.#groups, ([id, group]) => [id, group.status().appliedIndex]),
+    };
   }
 
   /** Status of the shard and all its groups. */

@@ -1,5 +1,6 @@
 import { useRef, useState } from "preact/hooks";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import { busiestShare } from "../../protocol/admin/busy_share.ts";
 import { lagsOf } from "../../protocol/admin/lag.ts";
 import { memoryFullness } from "../../protocol/admin/memory.ts";
 import type { NodeWarning } from "../../protocol/admin/schemas/metrics.ts";
@@ -8,6 +9,7 @@ import {
   type ClusterNode,
   drainPath,
   type NodeHistory,
+  type NodeReport,
   order,
   readBackups,
   readNodes,
@@ -194,7 +196,17 @@ function NodesTable(
     readonly onDrain: (node: ClusterNode) => void;
   },
 ) {
-  const columns = ["Node", "State", "Leads", "Lag", "Memory", "Uptime", "Version", "Leadership"];
+  const columns = [
+    "Node",
+    "State",
+    "Leads",
+    "Lag",
+    "Shards",
+    "Memory",
+    "Uptime",
+    "Version",
+    "Leadership",
+  ];
   const lags = lagsOf(nodes.flatMap(({ report }) => report ?? []));
   return (
     <div class="wide">
@@ -211,10 +223,11 @@ function NodesTable(
               <tr key={id}>
                 <th scope="row" class={`color${index}`}>{id}</th>
                 <td class={`state ${kind}`}>{state}</td>
-                {report === undefined ? <td colSpan={6} /> : (
+                {report === undefined ? <td colSpan={7} /> : (
                   <>
                     <td>{`${groups.filter(({ leads }) => leads).length} of ${groups.length}`}</td>
                     <td>{formatCount(lags.get(id) ?? 0)}</td>
+                    <td>{shardsText(report)}</td>
                     <td>
                       {formatSize(report.process?.resident_bytes ?? 0)}{" "}
                       {report.memory && <span class="minor">{memoryFullness(report.memory)}</span>}
@@ -241,6 +254,13 @@ function NodesTable(
       </table>
     </div>
   );
+}
+
+/** The number of a node's shards, and how busy the busiest one is. */
+function shardsText(report: NodeReport): string {
+  const busy = busiestShare(report);
+  const shards = `${report.cores.length}`;
+  return busy === null ? shards : `${shards}, up to ${Math.round(100 * busy)} % busy`;
 }
 
 function DrainDialog(

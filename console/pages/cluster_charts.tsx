@@ -12,7 +12,7 @@ interface ChartSpec {
   readonly steps?: readonly number[];
 }
 
-/** Formats a number per second, or of cores. */
+/** Formats a number per second. */
 export const formatRate = (value: number): string => formatCount(Math.round(value * 10) / 10);
 /** Formats a duration that is compared with others. */
 export const formatMs = (value: number): string =>
@@ -39,7 +39,11 @@ const CHARTS: readonly ChartSpec[] = [
     format: formatCount,
     steps: STEPS,
   },
-  { title: "Busy cores", value: (at) => at.cpu, format: formatRate },
+  {
+    title: "Busiest shard",
+    value: ({ busy }) => busy === undefined ? null : 100 * busy,
+    format: (percent) => `${Math.round(percent)} %`,
+  },
   { title: "Memory", value: (at) => at.memory_bytes, format: formatSize, steps: SIZE_STEPS },
 ];
 

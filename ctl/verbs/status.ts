@@ -1,4 +1,5 @@
 import {
+  busiestShare,
   formatSize,
   type Health,
   healthOf,
@@ -25,7 +26,7 @@ import {
   unlistedNodes,
 } from "../view.ts";
 
-const HEAD = ["NODE", "STATE", " GROUPS", " LEADS", " LAG", "UPTIME"];
+const HEAD = ["NODE", "STATE", " GROUPS", " LEADS", " LAG", " SHARDS", " BUSY", "UPTIME"];
 
 export const STATUS_VERB: Verb = {
   synopsis: "status",
@@ -70,8 +71,10 @@ async function status(context: Context): Promise<void> {
   await sayHealth(screen, health);
   // Show only the version column, unless the nodes run different releases.
   const width = versionsDiffer(view) ? VERSION_HEAD.length : 1;
-  const rows = nodes.map(({ id, state, groups, leads, lag, uptime_ms, http_url }, at) => {
-    const cells = [groups, leads, lag].map((figure) => `${figure ?? "-"}`);
+  const rows = nodes.map((node, at) => {
+    const { id, state, groups, leads, lag, shards, busy, uptime_ms, http_url } = node;
+    const percent = busy === null ? null : `${Math.round(100 * busy)}%`;
+    const cells = [groups, leads, lag, shards, percent].map((figure) => `${figure ?? "-"}`);
     const uptime = uptime_ms === null ? "-" : duration(uptime_ms);
     const version = versionCells(view.nodes[at]?.metrics).slice(0, width);
     return [`${id ?? "-"}`, state, ...cells, uptime, ...version, http_url];
@@ -231,6 +234,8 @@ function reportOf(node: NodeView, behind: ReadonlyMap<number, number>) {
     groups: metrics === undefined ? null : node.groups.size,
     leads: metrics === undefined ? null : leaderships(node),
     lag: metrics === undefined ? null : behind.get(metrics.node_id) ?? null,
+    shards: metrics?.cores.length ?? null,
+    busy: metrics === undefined ? null : busiestShare(metrics),
     uptime_ms: metrics?.uptime_ms ?? null,
     version: metrics?.version ?? null,
     commit: metrics?.commit ?? null,

@@ -1,8 +1,14 @@
 import type { ProcessUsage } from "../../io/machine.ts";
 import { BackgroundTask, type Clock } from "../../io/mod.ts";
 import type { NodeSample, NodeSamples } from "../../protocol/mod.ts";
-import { DURATION_BOUNDS_MS, durationFactsOf, type PlaneFacts } from "../../shard/mod.ts";
+import {
+  DURATION_BOUNDS_MS,
+  durationFactsOf,
+  type NodeLoad,
+  type PlaneFacts,
+} from "../../shard/mod.ts";
 import { OPERATION, responsesOf, STATUSES } from "../exchange.ts";
+import { LoadMeter } from "./load.ts";
 
 const EVERY_MS = 5_000;
 const SAMPLES_MAX = 15 * 60_000 / EVERY_MS;
@@ -44,6 +50,7 @@ interface Totals {
 export class Samples {
   readonly #options: SamplesOptions;
   readonly #samples: NodeSample[] = [];
+  readonly #meter = new LoadMeter();
   #last: Totals | undefined;
 
   constructor(options: SamplesOptions) {
@@ -60,6 +67,11 @@ export class Samples {
     return { every_ms: EVERY_MS, samples: this.#samples };
   }
 
+  /** How busy the node was at the last samples. */
+  get load(): NodeLoad {
+    return this.#meter.load;
+  }
+
   #record(planes: readonly PlaneFacts[]): void {
     const { clock, usage } = this.#options;
     const { residentBytes, cpuMs } = usage();
@@ -72,7 +84,9 @@ export class Samples {
       reads: successesOf(planes, READS),
       allReads: requestsOf(planes, READS).at(-1) ?? 0,
     };
+    this.#meter.measure(planes, now.monotonicMs);
     if (last === undefined) return;
+    const shares = this.load.shards.map(({ busy }) => busy);
     const durations = now.appendDurations.map((n, at) => n - (last.appendDurations[at] ?? 0));
     const appends = now.appends - last.appends;
     const reads = now.reads - last.reads;
@@ -87,6 +101,7 @@ export class Samples {
       live_readers: planes.reduce((sum, { liveReaders }) => sum + liveReaders.now, 0),
       memory_bytes: residentBytes,
       cpu: rounded((cpuMs - last.cpuMs) / (now.monotonicMs - last.monotonicMs)),
+      ...shares.length > 0 && { busy: Math.max(...shares) },
     });
     if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
   }

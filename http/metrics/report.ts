@@ -3,7 +3,7 @@ import type { NodeFacts } from "./context.ts";
 import { backupsReport, erasedWithinOf } from "./features/backups.ts";
 import { boundsReport, limitsReport } from "./features/bounds.ts";
 import { coldReport } from "./features/cold.ts";
-import { coreReport } from "./features/cores.ts";
+import { coreReport, loadOf } from "./features/cores.ts";
 import { foldsReport } from "./features/folds.ts";
 import { groupsReport } from "./features/groups.ts";
 import { journalReport } from "./features/journal.ts";
@@ -42,6 +42,7 @@ export function reportOf(facts: NodeFacts, credentials?: Credentials): JsonObjec
   const memory = memoryReport(shards);
   return {
     ...nodeReport(facts, shown),
+    near_capacity: loadOf(shards)?.warning !== undefined,
     cores: shards.map((shard) => coreReport(shard, shards)),
     ...groupsReport(facts, (bucket) => maySee(credentials, bucket)),
     bounds: boundsReport(shards, groups),

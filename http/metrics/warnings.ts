@@ -11,6 +11,7 @@ import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { expiryProblem } from "../transport/certificates.ts";
 import type { NodeFacts } from "./context.ts";
+import { loadOf } from "./features/cores.ts";
 import { roomWarning, stateWarning } from "./features/memory.ts";
 import { peerWarningsOf } from "./peers.ts";
 import { impairmentsIn } from "./readiness.ts";
@@ -24,6 +25,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
     ...goneDirectoryOf(facts.shards),
     ...refusalsOf(facts),
     ...impairmentWarningsOf(facts),
+    ...capacityOf(facts.shards),
     ...coldProblemsOf(facts.shards),
     ...backupProblemOf(facts.shards),
     ...keysProblemOf(facts.shards),
@@ -135,6 +137,11 @@ function impairmentWarningsOf(facts: NodeFacts): Warning[] {
   return impairmentsIn(facts).flatMap((code): Warning[] =>
     IMPAIRED[code] ? [[code, IMPAIRED[code]]] : []
   );
+}
+
+function capacityOf(shards: readonly ShardFacts[]): Warning[] {
+  const message = loadOf(shards)?.warning;
+  return message === undefined ? [] : [["near_capacity", message]];
 }
 
 function coldProblemsOf(shards: readonly ShardFacts[]): Warning[] {

@@ -292,6 +292,8 @@ export interface NodeMetrics extends Infer<typeof NODE_METRICS> {
   readonly cores: readonly {
     /** Whether writes to the disk have taken more than a second lately. */
     readonly disk_slow: boolean;
+    /** How busy the shard was lately, from 0 to 1. Missing or null if that is unknown. */
+    readonly load?: { readonly busy: number } | null;
   }[];
   /** Connections to other nodes. */
   readonly peers: {

@@ -16,6 +16,10 @@ function run(planes: GivenPlanes, args: string[], options: CtlOptions = {}) {
 Deno.test("status has a line for a node that doesn't respond", async () => {
   await using planes = new GivenPlanes(new GivenCluster());
   planes.cluster.kill(planes.cluster.node(2));
+  const cores = [0.2, 0.57].map((busy) => ({ disk_slow: false, load: { busy } }));
+  Object.assign(planes.cluster.node(1), { extra: { cores } });
+  // Release 0.13.0 reports no load.
+  Object.assign(planes.cluster.node(3), { extra: { cores: [{ disk_slow: false }] } });
   const { code, stdout } = await run(planes, ["status"]);
   assert.equal(code, 0);
   const [health, command, ...lines] = stdout.trimEnd().split("\n");
@@ -26,10 +30,11 @@ Deno.test("status has a line for a node that doesn't respond", async () => {
   assert.equal(command, "  ssh host-2 systemctl restart ursula");
   assert.match(
     lines[0] ?? "",
-    /^NODE {2}STATE {2}GROUPS {2}LEADS {2}LAG {2}UPTIME +VERSION {2}ADDRESS$/,
+    /^NODE {2}STATE {2}GROUPS {2}LEADS {2}LAG {2}SHARDS {2}BUSY {2}UPTIME +VERSION {2}ADDRESS$/,
   );
-  assert.match(lines[1] ?? "", /^1 {5}up +4 +2 +0 +\d+ m \d+ s +0 +http:/);
-  assert.match(lines[2] ?? "", /^2 {5}down +- +- +- +- +- +http:/);
+  assert.match(lines[1] ?? "", /^1 {5}up +4 +2 +0 +2 +57% +\d+ m \d+ s +0 +http:/);
+  assert.match(lines[2] ?? "", /^2 {5}down( +-){7} +http:/);
+  assert.match(lines[3] ?? "", /^3 {5}up +4 +\d +0 +1 +- +\d+ m/);
   assert.equal(lines[4], "node 2 is down: the node responded with status 503");
   const json = await run(planes, ["status", "--json"]);
   const { health: { code: why }, nodes } = JSON.parse(json.stdout) as {

@@ -1,4 +1,4 @@
-import { durationFactsOf, type ShardFacts } from "../../../shard/mod.ts";
+import { durationFactsOf, type NodeLoad, type ShardFacts } from "../../../shard/mod.ts";
 import { histogramOf, type JsonObject, sum } from "../json.ts";
 import { counter, gauge, histogram, type Section } from "../metric.ts";
 
@@ -6,6 +6,23 @@ import { counter, gauge, histogram, type Section } from "../metric.ts";
 export const CORE_METRICS: Section = {
   title: "Cores",
   metrics: [
+    gauge(
+      "ursula_near_capacity",
+      "near_capacity",
+      "1 if a shard is busy, and work [queues up for it](operations.md#see-how-much-room-is-left).",
+    ),
+    gauge(
+      "ursula_busy_ratio",
+      "cores[].load.busy",
+      "The share of the last 5 s in which the shard worked or waited for a CPU core. Only on Linux.",
+      "core",
+    ),
+    gauge(
+      "ursula_cpu_wait_ratio",
+      "cores[].load.cpu_wait",
+      "The share of the last 5 s in which it only waited, because other threads used the CPU cores.",
+      "core",
+    ),
     counter(
       "ursula_appends_total",
       "cores[].appends",
@@ -57,10 +74,17 @@ export const CORE_METRICS: Section = {
   ],
 };
 
+/** The node's recent load; undefined while it starts. */
+export function loadOf(shards: readonly ShardFacts[]): NodeLoad | undefined {
+  return shards.find(({ plane }) => plane?.load !== undefined)?.plane?.load;
+}
+
 /** An element of `cores` in the JSON report. */
 export function coreReport(shard: ShardFacts, shards: readonly ShardFacts[]): JsonObject {
+  const load = loadOf(shards)?.shards.find((one) => one.shard === shard.id);
   return {
     id: shard.id,
+    load: load === undefined ? null : { busy: load.busy, cpu_wait: load.waiting },
     // Sum the calls that the other shards have pending with this shard.
     mailbox_depth: sum(shards, ({ waitsFor }) => waitsFor[shard.id] ?? 0),
     event_loop_delay: histogramOf(durationFactsOf([shard.loopDelay])),

@@ -30,6 +30,7 @@ export const NODE_SAMPLE = named(
     live_readers: integer("Open live reads."),
     memory_bytes: integer("The memory of the process, in bytes."),
     cpu: number("CPU cores in use."),
+    busy: optional(number("The busy share of the busiest shard, from 0 to 1. Only on Linux.")),
   }),
 );
 
