@@ -12,6 +12,7 @@ import { type Chapter, markdown } from "./report.ts";
 import { ROUNDS_MIN, saveResult } from "./results.ts";
 import type { Sample } from "./samples.ts";
 import { type Choices, choicesOf, SCALING_OPTIONS, SCALING_USAGE } from "./scaling/choices.ts";
+import { costs } from "./scenarios/costs.ts";
 import { failover } from "./scenarios/failover.ts";
 import { reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
 import { firstLoad } from "./scenarios/first_load.ts";
@@ -51,7 +52,7 @@ const PUBLISHED: Scenario[] = [
   scaling,
 ];
 /** These have no table. They show whether a change has made something worse. */
-const CHECKS: Scenario[] = [greedy, overload, parked, startMemory];
+const CHECKS: Scenario[] = [costs, greedy, overload, parked, startMemory];
 const SCENARIOS = [...PUBLISHED, ...CHECKS];
 
 /** The length of a round, unless a scenario has its own. */
