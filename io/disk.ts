@@ -5,7 +5,7 @@
  */
 
 import * as fs from "node:fs";
-import { access, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
+import { access, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import { messageOf } from "./errors.ts";
 import { retryWhileInUse } from "./file_in_use.ts";
@@ -55,6 +55,7 @@ export const systemDisk: Disk = {
   },
   rename: (from, to) => mapped(from, retryWhileInUse(() => rename(from, to))),
   remove: (path) => mapped(path, retryWhileInUse(() => unlink(path))),
+  removeDirectory: (path) => mapped(path, retryWhileInUse(() => rmdir(path))),
   async syncDirectory(path: string): Promise<void> {
     // Windows documents no fsync for directories, so a power failure can undo a recent rename.
     if (isWindows) return await mapped(path, access(path));

@@ -122,6 +122,7 @@ function guarded(disk: Disk, guard: Guard): Disk {
     makeDirectory: (path, options) => guard(path, () => disk.makeDirectory(path, options)),
     rename: (from, to) => guard(to, () => disk.rename(from, to)),
     remove: (path) => guard(path, () => disk.remove(path)),
+    removeDirectory: (path) => guard(path, () => disk.removeDirectory(path)),
     syncDirectory: (path) => guard(path, () => disk.syncDirectory(path)),
     openSync: (path) => disk.openSync(path),
     list: (path) => disk.list(path),

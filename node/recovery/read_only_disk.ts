@@ -53,6 +53,7 @@ export class ReadOnlyDisk implements Disk {
   async makeDirectory(): Promise<void> {}
   async rename(): Promise<void> {}
   async remove(): Promise<void> {}
+  async removeDirectory(): Promise<void> {}
   async syncDirectory(): Promise<void> {}
 }
 

@@ -270,6 +270,17 @@ export class SimDisk implements Disk {
     });
   }
 
+  removeDirectory(path: string): Promise<void> {
+    return this.run("remove", path, () => {
+      const { directories, names } = this.#medium;
+      if (!directories.has(path)) throw missing(path);
+      if ([...directories, ...names.keys()].some((name) => name.startsWith(`${path}/`))) {
+        throw new DiskError("failed", path, "the folder is not empty");
+      }
+      directories.delete(path);
+    });
+  }
+
   syncDirectory(path: string): Promise<void> {
     return this.#withHandle(() => this.#syncDirectory(path));
   }
