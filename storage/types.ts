@@ -19,6 +19,11 @@ export interface StoredEntry {
 /** Consumes a group's entries, in order, during replay, so that they needn't stay in memory. */
 export interface EntrySink {
   /**
+   * Whether the sink also takes entries that later records replace. It then gets their replacements,
+   * too, so an index can occur again.
+   */
+  readonly takesReplaced?: boolean;
+  /**
    * Whether the entry can't be replaced any more. `entries` is the number of entries after it, and
    * `bytes` is the size of their commands. Both are 0 unless the log ends with a command.
    *

@@ -110,6 +110,7 @@ export class Journal implements ReadableLog {
       directory,
       journal,
       segmentBytes: this.#segmentBytes,
+      failsIfFull: options.failsIfFull,
       filled: () => this.#batch.position / this.#batch.segment.size,
       onReady: (segment) => this.#equipped(segment),
       onFailure,
@@ -130,7 +131,7 @@ export class Journal implements ReadableLog {
     if (newest) {
       this.#batch = new WriteBatch(newest, newest.writtenEnd);
     } else {
-      this.#batch = new WriteBatch(new Segment(0, "", 0, 0), 0);
+      this.#batch = new WriteBatch(new Segment((options.firstSequence ?? 1) - 1, "", 0, 0), 0);
       this.#beginSegment(0, Math.min(this.#segmentBytes, FIRST_SEGMENT_BYTES), 0);
     }
   }

@@ -24,6 +24,13 @@ export interface JournalOptions {
   /** Whether to throw an error instead of creating a journal if it doesn't exist. */
   readonly mustExist?: boolean;
   /**
+   * Sequence number of the first segment, if the journal is created.
+   * @default 1
+   */
+  readonly firstSequence?: number;
+  /** Whether the journal fails if the disk has no space for a segment. By default, it waits. */
+  readonly failsIfFull?: boolean;
+  /**
    * Returns the consumer (sink) that gets a group's entries while the journal is read at startup.
    * Without a sink, the entries stay in memory.
    */

@@ -68,11 +68,20 @@ class GroupReplay {
   mark(index: number, term: number, discards: boolean): void {
     const { track } = this;
     if (discards) {
+      this.dropFrom(0);
       if (this.taken > index) throw new LogReplaced(track.group);
-      this.slots.dropFrom(0);
     }
     if (index > track.markIndex) track.mark(index, term, false);
     this.slots.dropBefore(index + 1);
+  }
+
+  /** Drops the entries from `index` on, including those that a sink has only taken for now. */
+  dropFrom(index: number): void {
+    const { track } = this;
+    this.slots.dropFrom(index);
+    if (index > this.taken || this.sink?.takesReplaced !== true) return;
+    track.truncate(Math.max(index, track.markIndex + 1));
+    this.taken = Math.min(this.taken, Math.max(0, index - 1));
   }
 
   /**
@@ -219,7 +228,7 @@ export class Replay {
     if (kind === undefined) throw new Error(`unknown record kind ${record.kind}`);
     const { index, term } = record;
     const isCopied = (record.flags & ENTRY_COPIED) !== 0;
-    if (!isCopied) group.slots.dropFrom(index);
+    if (!isCopied) group.dropFrom(index);
     if (index <= group.track.markIndex) return;
     if (index <= group.taken) {
       if (!isCopied) throw new LogReplaced(record.group);

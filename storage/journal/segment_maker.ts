@@ -46,6 +46,8 @@ export interface SegmentMakerOptions {
   readonly journal: number;
   /** Size of the spare files. */
   readonly segmentBytes: number;
+  /** Whether it is a failure if a segment can't get its file, because nobody will free space. */
+  readonly failsIfFull?: boolean | undefined;
   /** Returns how full the current segment is, from 0 to 1. */
   filled(): number;
   /** Called when a segment that had to wait has received its file. */
@@ -113,6 +115,9 @@ export class SegmentMaker {
       const made = usesSpare ? this.#spare : await this.#make(segment.size);
       if (usesSpare) this.#spare = undefined;
       if (made === undefined) {
+        if (this.options.failsIfFull && !this.#task.signal.aborted) {
+          throw new DiskError("full", segment.path, "the disk is full");
+        }
         this.#wanted.unshift(segment);
         return await this.#waitForRoom();
       }
@@ -162,7 +167,10 @@ export class SegmentMaker {
     try {
       if (await this.#fill(file, size)) return { file, path };
     } catch (error) {
-      if (!(error instanceof DiskError) || error.code !== "full") throw error;
+      if (!(error instanceof DiskError) || error.code !== "full") {
+        file.close();
+        throw error;
+      }
     }
     file.close();
     await disk.remove(path);
