@@ -10,8 +10,10 @@ import type { Io, ShardRuntime } from "./runtime.ts";
 export interface Probe {
   /** Replaces what would use the real network or another thread. */
   readonly io: Pick<Io, "openCold" | "foldExecutor">;
-  /** Number of journals in a new data directory. By default, only many cores get several. */
+  /** Number of journals that the node wants. By default, only many cores get several. */
   readonly journalCount: number;
+  /** Size of the segments that are written when the node gets more journals. */
+  readonly segmentBytes: number;
   /** The command versions that the node says it supports; undefined for this release's. */
   readonly commandVersions: Versions | undefined;
   /** Changes the intervals of the cold tier, so that a short run reaches rare code paths. */
@@ -19,7 +21,7 @@ export interface Probe {
   /** Changes the size limits of a shard, so that a short run reaches rare code paths. */
   readonly tuneShard: (setup: ShardSetup) => ShardSetup;
   readonly hooks: Pick<ShardHooks, "onGroup" | "onState" | "onLog">;
-  /** Called once the data directory is open, and again if it turns out to be an old copy. */
+  /** Called once the data directory is open, and again if it is an old copy or gets more journals. */
   readonly onOpen: (nodeData: NodeData) => void;
   /** Called once the shard runs, before clients can reach it. */
   readonly onStarted: (runtime: ShardRuntime) => void;

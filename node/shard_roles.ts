@@ -27,7 +27,7 @@ function groupPartOf(config: RolesConfig): number {
   return isReplicated(config) ? REPLICATED_GROUP_PART : GROUP_PART;
 }
 
-/** Returns how many shards own groups. Each needs a journal, and a new data directory gets enough. */
+/** Returns how many shards own groups. Each needs a journal; see `journals/mod.ts`. */
 export function ownersOf(config: RolesConfig, journalCount: number = Infinity): number {
   const wanted = isReplicated(config) ? clusterOwnersOf(config) : busyOwnersOf(config);
   return Math.min(wanted, journalCount, config.raftGroupCount ?? Infinity);
@@ -64,13 +64,4 @@ function clusterOwnersOf(config: RolesConfig): number {
 export function connectionWeightOf(shard: number, config: RolesConfig, owners: number): number {
   if (shard >= owners || owners === config.cores) return 1;
   return Math.max(0, 1 - groupPartOf(config) * config.cores / owners);
-}
-
-/** Returns a line for the log if the data directory has too few journals for the node's cores. */
-export function journalsNotice(config: RolesConfig, journalCount: number): string | undefined {
-  const wanted = ownersOf(config);
-  if (journalCount >= wanted || config.role === "reader") return undefined;
-  return `Raft groups run on only ${journalCount} of this node's ${config.cores} cores instead of ` +
-    `${wanted}, because the number of journals was fixed at its first start; this limits write ` +
-    "throughput until the node gets a new data directory (see docs/operations.md#add-cores)";
 }

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { journalOf, shardOf, usualLeaderOf } from "../shard/assignment.ts";
 import type { Config } from "./config/mod.ts";
-import { connectionWeightOf, journalsNotice, ownersOf, type RolesConfig } from "./shard_roles.ts";
+import { connectionWeightOf, ownersOf, type RolesConfig } from "./shard_roles.ts";
 
 function clusterOf(nodes: number): Config["cluster"] {
   const peers = Array.from({ length: nodes }, (_, at) => ({ nodeId: at + 1 }));
@@ -62,12 +62,4 @@ Deno.test("connectionWeightOf() gives fewer connections to shards with groups", 
   assert.deepEqual(percents(8, 2), [0, 0, 100, 100, 100, 100, 100, 100]);
   assert.deepEqual(percents(6, 2), [25, 25, 100, 100, 100, 100]);
   assert.equal(percents(8, 1)[0], 0);
-});
-
-Deno.test("journalsNotice() only warns if a new data directory would help", () => {
-  assert.match(journalsNotice({ cores: 32 }, 1) ?? "", /only 1 of .* 32 cores instead of 8,/);
-  assert.equal(journalsNotice({ cores: 4, cluster }, 2), undefined);
-  assert.equal(journalsNotice({ cores: 2 }, 8), undefined);
-  assert.equal(journalsNotice({ cores: 32, raftGroupCount: 4 }, 4), undefined);
-  assert.equal(journalsNotice({ cores: 32, cluster, role: "reader" }, 1), undefined);
 });

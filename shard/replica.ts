@@ -45,7 +45,7 @@ export function checkSnapshot(
   id: number,
   snapshots: RaftSnapshots,
   index: number,
-  stored: StoredGroup | undefined,
+  stored: Pick<StoredGroup, "snapshotIndex"> | undefined,
 ): void {
   const needed = stored?.snapshotIndex ?? 0;
   if (index >= needed) return;

@@ -9,7 +9,7 @@ import { type Disk, DiskError, type DiskLock, isMissingFile, namesIn } from "../
 import { isObject } from "../protocol/mod.ts";
 import type { ProcessRun } from "./runs.ts";
 
-/** The newest format version of the data directory. Unknown versions are rejected. */
+/** The newest format version of a data directory that is in use. Unknown versions are rejected. */
 export const DATA_FORMAT_VERSION = 2;
 
 /**
@@ -17,6 +17,18 @@ export const DATA_FORMAT_VERSION = 2;
  * releases can read it.
  */
 const WHOLE_FORMAT_VERSION = 1;
+
+/**
+ * The format version while new journals replace the old ones. Older releases refuse it, so they can't
+ * write to journals that are about to be deleted.
+ */
+const NEW_JOURNALS_FORMAT_VERSION = 3;
+
+const FORMAT_VERSIONS: readonly unknown[] = [
+  WHOLE_FORMAT_VERSION,
+  DATA_FORMAT_VERSION,
+  NEW_JOURNALS_FORMAT_VERSION,
+];
 
 /** Name of the identity file. */
 export const IDENTITY_FILE = "identity.json";
@@ -66,6 +78,14 @@ export interface FormationRecord {
 /** Kind of cold store that the data refers to. */
 export type ObjectsIn = "s3" | "fs" | "memory";
 
+/** Journals that are committed, but may not be in their place yet; see `node/journals/`. */
+export interface NewJournals {
+  /** Number of the journals that they replace. */
+  readonly oldCount: number;
+  /** For each new journal, the sequence numbers of its first and last segment. */
+  readonly segments: readonly (readonly [first: number, last: number])[];
+}
+
 /** The content of the identity file. */
 export interface Identity {
   /** Random id of the data directory. */
@@ -78,6 +98,8 @@ export interface Identity {
   readonly groupCount: number;
   /** Number of journals in the directory. They are distributed over the shards. */
   readonly journalCount: number;
+  /** If this is set, only a start may use the directory, and it has to finish the change first. */
+  readonly newJournals?: NewJournals;
   /** Where the objects are that the data refers to; missing if there are none. */
   readonly objectsIn?: ObjectsIn;
   /** Whether the objects were being moved to a bucket in the last run; see `cold/move.ts`. */
@@ -240,7 +262,8 @@ function needsCopy(identity: Identity): boolean {
 }
 
 function contentOf(identity: Identity): Uint8Array {
-  const format = identity.isPartial ? DATA_FORMAT_VERSION : WHOLE_FORMAT_VERSION;
+  const usual = identity.isPartial ? DATA_FORMAT_VERSION : WHOLE_FORMAT_VERSION;
+  const format = identity.newJournals === undefined ? usual : NEW_JOURNALS_FORMAT_VERSION;
   const members = { format, ...identity };
   const text = JSON.stringify({ ...members, sum: sumOf(members) }, null, 2) + "\n";
   return new TextEncoder().encode(text);
@@ -321,7 +344,8 @@ export function hasUnsyncedWrites(found: Identity): boolean {
   return found.fsync === "never" && !found.clean;
 }
 
-async function readText(disk: Disk, path: string): Promise<string> {
+/** Reads a small file. @throws DiskError */
+export async function readText(disk: Disk, path: string): Promise<string> {
   const file = await disk.open(path, { create: false, readOnly: true });
   try {
     const bytes = new Uint8Array(Math.min(await file.size(), FILE_BYTES_MAX));
@@ -345,8 +369,8 @@ function identityFrom(path: string, text: string): Identity {
     throw new IdentityMismatch(path, "is damaged: it is not valid JSON");
   }
   const { format, storeId, clusterId, nodeId, groupCount, journalCount } = value;
-  if (format !== WHOLE_FORMAT_VERSION && format !== DATA_FORMAT_VERSION) {
-    const readable = `${WHOLE_FORMAT_VERSION} and ${DATA_FORMAT_VERSION}`;
+  if (!FORMAT_VERSIONS.includes(format)) {
+    const readable = `${FORMAT_VERSIONS[0]} to ${FORMAT_VERSIONS.at(-1)}`;
     const detail = `has data format ${format}, but this version of Ursula reads ${readable}`;
     throw new IdentityMismatch(path, detail);
   }
@@ -359,8 +383,11 @@ function identityFrom(path: string, text: string): Identity {
   const { fsync, clean, bootId, hasStarted = true } = value;
   const formation = formationFrom(value);
   const { objectsIn, lives, isMarked, runs, heard, originalWroteMs, restored } = value;
+  const isChanging = format === NEW_JOURNALS_FORMAT_VERSION;
+  const isPartial = isChanging ? value.isPartial === true : format === DATA_FORMAT_VERSION;
   const isWhole = typeof storeId === "string" && typeof clusterId === "string" &&
     formation !== "damaged" && isObjectsIn(objectsIn) &&
+    (!isChanging || isNewJournals(value.newJournals, journalCount)) &&
     (lives === undefined || isTexts(lives)) &&
     (runs === undefined || Array.isArray(runs) && runs.every(isRun)) &&
     (heard === undefined || isObject(heard) && Object.values(heard).every(isRun)) &&
@@ -379,6 +406,7 @@ function identityFrom(path: string, text: string): Identity {
     nodeId: nodeId as number, // like the next two; checked above
     groupCount: groupCount as number,
     journalCount: journalCount as number,
+    ...(isChanging && { newJournals: value.newJournals as NewJournals }),
     ...(objectsIn !== undefined && { objectsIn }),
     ...(value.isMoving === true && { isMoving: true }),
     ...(lives !== undefined && { lives }),
@@ -387,7 +415,7 @@ function identityFrom(path: string, text: string): Identity {
     ...(heard !== undefined && { heard: heard as Record<string, ProcessRun> }),
     ...(originalWroteMs !== undefined && { originalWroteMs }),
     ...(restored !== undefined && { restored }),
-    ...(format === DATA_FORMAT_VERSION && { isPartial: true }),
+    ...(isPartial && { isPartial }),
     fsync,
     clean,
     bootId,
@@ -414,6 +442,14 @@ function formationFrom(value: Record<string, unknown>): FormationRecord | undefi
 
 function isObjectsIn(value: unknown): value is ObjectsIn | undefined {
   return value === undefined || value === "s3" || value === "fs" || value === "memory";
+}
+
+function isNewJournals(value: unknown, count: unknown): value is NewJournals {
+  const isRange = (range: unknown) =>
+    Array.isArray(range) && range.length === 2 && range.every(Number.isSafeInteger);
+  return isObject(value) && Number.isSafeInteger(value.oldCount) &&
+    Array.isArray(value.segments) && value.segments.length === count &&
+    value.segments.every(isRange);
 }
 
 function isRun(value: unknown): value is ProcessRun {

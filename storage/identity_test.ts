@@ -79,10 +79,10 @@ Deno.test("readIdentity() throws an error for a damaged file or another format",
   const forged = { ...IDENTITY.formation, members: [1] } as unknown as FormationRecord;
   await writeIdentity(disk, DIRECTORY, { ...IDENTITY, formation: forged });
   await assert.rejects(readIdentity(disk, DIRECTORY), /a field is missing or has the wrong type/);
-  await written(JSON.stringify({ ...IDENTITY, format: 3 }));
+  await written(JSON.stringify({ ...IDENTITY, format: 4 }));
   await assert.rejects(
     readIdentity(disk, DIRECTORY),
-    /data format 3, but this version of Ursula reads 1 and 2/,
+    /data format 4, but this version of Ursula reads 1 to 3/,
   );
 });
 

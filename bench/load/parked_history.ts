@@ -1,6 +1,7 @@
 /** Adds finished answers to the data of a stopped server, directly as tables. @module */
 
 import { systemDisk } from "../../io/disk.ts";
+import { checkJournals } from "../../node/journals/checks.ts";
 import { groupOf, journalOf } from "../../shard/assignment.ts";
 import { readIdentity } from "../../storage/identity.ts";
 import { RaftSnapshots, type StoredRaftSnapshot } from "../../storage/raft_snapshots/mod.ts";
@@ -24,8 +25,9 @@ export function answerOf(user: number): string {
 
 /** Each group needs a RaftSnapshot with a parked answer, which is the model for the new ones. */
 export async function addAnswers(directory: string, count: number): Promise<void> {
-  const { groupCount = 0, journalCount = 1, formation } =
-    await readIdentity(systemDisk, directory) ?? {};
+  const identity = await readIdentity(systemDisk, directory);
+  if (identity !== undefined) await checkJournals(systemDisk, directory, identity);
+  const { groupCount = 0, journalCount = 1, formation } = identity ?? {};
   const groups: GroupHistory[] = [];
   for (let group = 0; group < groupCount; group++) {
     const store = await RaftSnapshots.open(

@@ -1,6 +1,9 @@
 import { Buffer } from "node:buffer";
 import type { Disk, LogLine, Random } from "../../io/mod.ts";
-import { ownersOf, type RolesConfig } from "../shard_roles.ts";
+import { addJournals, type JournalsConfig, wantedJournals } from "../journals/mod.ts";
+import { checkJournals } from "../journals/checks.ts";
+import { discardDraft } from "../journals/draft.ts";
+import { finishJournals } from "../journals/finish.ts";
 import { FORMATION_LETTERS, newFormationId } from "../../storage/formation_id.ts";
 import {
   checkIdentity,
@@ -98,11 +101,11 @@ export interface NodeData {
 
 /** Options for opening a data directory. The cold backend is only checked if it is given. */
 export type NodeDataConfig =
-  & RolesConfig
+  & JournalsConfig
   & Partial<Pick<Config, "coldBackend" | "recover" | "restored">>
   & {
-    /** Journals of a new directory. By default, one for each shard that has groups. */
-    readonly journalCount?: number | undefined;
+    /** Whether to add the journals that the directory lacks. It must have passed all checks. */
+    readonly addsJournals?: boolean;
     /** The command version with which a single node begins. By default, the newest one. */
     readonly commandVersion?: number | undefined;
   }
@@ -146,6 +149,7 @@ export async function openNodeData(
   const lock = await lockDirectory(io.disk, directory);
   try {
     let found = await readIdentity(io.disk, directory);
+    found &&= await finishJournals(io.disk, directory, found, log);
     // The copy comes before the checks, because a refusal tempts people to delete the identity.
     if (found === undefined) await checkHasNoData(io.disk, directory);
     else await ensureCopy(io.disk, directory, found);
@@ -154,6 +158,8 @@ export async function openNodeData(
     // because they may be the reason why the first start failed.
     if (found !== undefined && isUnused(found)) found = { ...found, ...fixedBy(config) };
     if (found !== undefined) check(directory, found, config);
+    if (found !== undefined) await checkJournals(io.disk, directory, found);
+    await discardDraft(io.disk, directory, log);
     const reason = found && whyNotUse(found, config, bootId);
     if (found !== undefined && reason !== undefined) {
       await moveAway(directory, found, reason, io.disk, log);
@@ -161,6 +167,7 @@ export async function openNodeData(
       storeId = replacementOf(found.storeId, newId(io));
       found = undefined;
     }
+    if (config.addsJournals) found &&= await addJournals(config, found, io, log);
     const isUnsynced = found !== undefined && hasUnsyncedWrites(found);
     // Don't assume a reboot: a cluster whose processes were all killed would give up all its data.
     if (isUnsynced && found?.bootId === "") {
@@ -375,7 +382,7 @@ function fixedBy(config: NodeDataConfig) {
   return {
     clusterId: config.clusterId,
     groupCount: config.raftGroupCount,
-    journalCount: Math.min(config.journalCount ?? ownersOf(config), config.raftGroupCount),
+    journalCount: wantedJournals(config),
   };
 }
 

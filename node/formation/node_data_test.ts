@@ -66,7 +66,7 @@ Deno.test("openNodeData() makes an identity when there is none, and finds it aga
   await first.started();
   await first.close();
   const second = await at.open({ cores: 20 });
-  assert.deepEqual(namesOf(second), namesOf(first), "journals are fixed with the data");
+  assert.deepEqual(namesOf(second), namesOf(first), "journals are only added on request");
   assert.equal(second.hasStarted, true);
 });
 

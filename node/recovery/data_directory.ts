@@ -9,6 +9,7 @@ import { checkHasNoData } from "../../storage/missing_identity.ts";
 import { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
 import type { StoredGroup } from "../../storage/types.ts";
 import { decode, GroupState, newSlab } from "../../stream/mod.ts";
+import { checkJournals } from "../journals/checks.ts";
 import { ReadOnlyDisk } from "./read_only_disk.ts";
 import type { RecoveredGroup, RecoverySource } from "./source.ts";
 
@@ -58,7 +59,8 @@ export class DataDirectory implements RecoverySource {
    * Opens a data directory; undefined if the folder is none.
    *
    * @param coldRoot where its objects are if it has none
-   * @throws Error if another process uses it, or it belongs to no cluster
+   * @throws Error if another process uses it, it belongs to no cluster, or its journals aren't
+   * those of its identity
    */
   static async open(
     path: string,
@@ -72,6 +74,7 @@ export class DataDirectory implements RecoverySource {
       return undefined;
     }
     if (identity.formation === undefined) throw new Error(`${path} has no data of a cluster`);
+    await checkJournals(disk, path, identity);
     const own = `${path}/cold`;
     const hasObjects = (await disk.list(own)).length > 0;
     const lock = await lockDirectory(disk, path);

@@ -108,6 +108,11 @@ const REFRESH_MS = 1_000;
 /** Free space is checked early once the journals have written this fraction of the usable space. */
 const WRITTEN_PART_MAX = 1 / 8;
 
+/** Returns the free space below which a node refuses writes, on a volume of this size. */
+export function freeBytesMinOf(volumeBytes: number): number {
+  return Math.min(FREE_BYTES_MIN, Math.floor(volumeBytes * FREE_PART_MIN));
+}
+
 /** Free space on the disk. */
 export interface DiskRoom {
   /** Free bytes at the last check; undefined before that. */
@@ -186,7 +191,7 @@ export class DiskSpace implements DiskRoom {
 
   #update(free: number, volume: number): void {
     if (this.#task.signal.aborted) return;
-    const min = this.freeBytesMin = Math.min(FREE_BYTES_MIN, Math.floor(volume * FREE_PART_MIN));
+    const min = this.freeBytesMin = freeBytesMinOf(volume);
     this.freeBytes = free;
     const { low, full } = this;
     this.low = free < (low ? 2 * min : min);

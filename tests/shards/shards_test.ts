@@ -3,12 +3,11 @@
 import assert from "node:assert/strict";
 import { Load } from "../cluster/load.ts";
 import { send } from "../cluster/send.ts";
-import { ctl, ctlJson } from "../ctl/ctl.ts";
+import { ctlJson } from "../ctl/ctl.ts";
 import { withOperatedCluster } from "../ctl/ctl_case.ts";
-import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
 
-const TOO_FEW = /Raft groups run on only 1 of this node's 5 cores instead of 2/;
+const ADDED = /this node now has 2 journals instead of 1/g;
 
 async function journalsIn({ dataDir }: { readonly dataDir: string }): Promise<number> {
   return JSON.parse(await Deno.readTextFile(`${dataDir}/identity.json`)).journalCount;
@@ -25,7 +24,8 @@ Deno.test("nodes with 1 to 8 shards lose nothing through kills and a replacement
         await node.start();
         await load.progress();
       }
-      assert.match(await grown.log(), TOO_FEW);
+      assert.equal((await grown.log()).match(ADDED)?.length, 1);
+      assert.equal(await journalsIn(grown), 2);
       await grown.stop();
       await grown.wipe();
       await grown.launch();
@@ -41,18 +41,18 @@ Deno.test("nodes with 1 to 8 shards lose nothing through kills and a replacement
   });
 });
 
-Deno.test("a single server warns of too few journals, and a copy of it has enough", async () => {
+Deno.test("a single server gets journals with more cores, and keeps them with fewer", async () => {
   const argsOf = (cores: number) => ["--core-count", `${cores}`, "--raft-group-count", "4"];
-  const path = "/v1/stream/notes/one", headers = { "content-type": "text/plain" };
-  await using old = await startServer({ memory: false, args: argsOf(1) });
-  await send(old.url + path, "PUT", { headers, body: "kept" });
-  await old.stop();
-  await old.restart(argsOf(5));
-  await eventually(async () => TOO_FEW.test(await old.stderr()), "the log has the warning");
-  await using fresh = await startServer({ memory: false, args: argsOf(5) });
-  const { code, stderr } = await ctl(["copy", old.url, fresh.url]);
-  assert.equal(code, 0, stderr);
-  assert.equal((await send(fresh.url + path, "GET")).text, "kept");
-  assert.equal(await journalsIn(fresh), 2);
-  assert.doesNotMatch(await fresh.stderr(), /Raft groups run on only/);
+  const paths = Array.from({ length: 12 }, (_, at) => `/v1/stream/notes/${at}`);
+  const headers = { "content-type": "text/plain" };
+  await using server = await startServer({ memory: false, args: argsOf(1) });
+  for (const path of paths) await send(server.url + path, "PUT", { headers, body: "1" });
+  for (const cores of [5, 2]) {
+    await server.kill();
+    await server.restart(argsOf(cores));
+    assert.equal(await journalsIn(server), 2);
+    for (const path of paths) await send(server.url + path, "POST", { headers, body: `${cores}` });
+  }
+  for (const path of paths) assert.equal((await send(server.url + path, "GET")).text, "152");
+  assert.equal((await server.stderr()).match(ADDED)?.length, 1);
 });

@@ -371,3 +371,11 @@ export function withReplicas(replicas: number): (plan: Plan) => Plan {
 export function oneOf<T>(random: SimRandom, among: readonly T[]): T {
   return among[random.below(among.length)] as T; // below the length
 }
+
+/**
+ * Returns how many journals a machine wants in its nth life. With an odd number of groups, it begins
+ * with one and gets the others at its first restart, whatever fault has caused that.
+ */
+export function journalsIn(life: number, { journals, groups }: Plan): number {
+  return life === 1 && groups % 2 === 1 ? 1 : journals;
+}

@@ -26,7 +26,7 @@ import type { SimHost, SimServer } from "./host.ts";
 import { MachineClock } from "./machine_clock.ts";
 import { SimNetwork } from "./network.ts";
 import { configOf, withParking, withSizes } from "./node_setup.ts";
-import type { Plan } from "./plan.ts";
+import { journalsIn, type Plan } from "./plan.ts";
 import { SimPort } from "./port.ts";
 import { ProcessClock } from "./process_clock.ts";
 import type { SimRandom } from "./random.ts";
@@ -125,6 +125,8 @@ export class SimNode implements SimHost {
   config: Config | undefined;
   /** Files that an operator has written, such as an auth file, by their absolute paths. */
   readonly files: Map<string, string> = new Map();
+  /** Number of journals that the next start wants, instead of the plan's. */
+  journals: number | undefined;
   /** Number of processes that were started. */
   lives = 0;
   /** By member: when the last process with that data directory ended, in ms of the run. */
@@ -464,7 +466,8 @@ export class SimNode implements SimHost {
         },
         foldExecutor: hooks.foldExecutor?.(io.clock) ?? foldsInThisThread(io.clock),
       },
-      journalCount: plan.journals,
+      journalCount: this.journals ?? journalsIn(this.lives, plan),
+      segmentBytes: plan.segmentBytes,
       commandVersions: { min: this.oldestVersion, max },
       tuneCold: (setup) => {
         tier = setup.backend;
