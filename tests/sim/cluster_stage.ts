@@ -11,7 +11,7 @@ import { sharedBucket, type SimBucket, SimBuckets } from "./cold_store.ts";
 import { SimNetwork } from "./network.ts";
 import { type ClusterPlan, drawPlan, type Plan } from "./plan.ts";
 import { SimRandom } from "./random.ts";
-import { type Lost, SimNode } from "./sim_node.ts";
+import { type Lost, SimNode, type SimNodeHooks } from "./sim_node.ts";
 import { appendOf, createOf } from "./stage.ts";
 import { Trace } from "./trace.ts";
 
@@ -28,6 +28,8 @@ export class ClusterStage {
   readonly bucket: SimBucket | undefined;
   /** Those that options name. */
   readonly buckets: SimBuckets;
+  /** Gets each line that a node logs. */
+  onLine: ((line: string) => void) | undefined;
   readonly #makeNode: (id: number) => SimNode;
 
   /**
@@ -61,7 +63,11 @@ export class ClusterStage {
     };
     this.network = new SimNetwork({ clock: this.clock, random: random.fork(), latencyMsMax: 1 });
     const trace = new Trace(this.clock);
-    const hooks = { onGroup: () => {}, onUp: () => {} };
+    const hooks: SimNodeHooks = {
+      onGroup: () => {},
+      onUp: () => {},
+      onLine: (_node, _level, line) => this.onLine?.(line),
+    };
     const { clock, network } = this;
     const bucket = this.bucket = sharedBucket(whole.cold, { clock, random: new SimRandom(seed) });
     const buckets = this.buckets = new SimBuckets({
