@@ -20,7 +20,7 @@ export interface StoredEntry {
 export interface EntrySink {
   /**
    * Whether the sink also takes entries that later records replace. It then gets their replacements,
-   * too, so an index can occur again.
+   * too, so an index can occur again. It must take every entry, and must not keep the payloads.
    */
   readonly takesReplaced?: boolean;
   /**

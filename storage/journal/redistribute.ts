@@ -43,6 +43,9 @@ export interface Redistribution {
   readonly check: (group: number, snapshotIndex: number) => void;
 }
 
+/** For a shorter payload, a call of `crc32` costs more than a hash in JavaScript. */
+const CRC_BYTES_MIN = 256;
+
 /** A checksum of consecutive entries. */
 class EntrySum {
   count = 0;
@@ -50,15 +53,27 @@ class EntrySum {
 
   add({ index, term, kind, payload: { slab, start, end } }: StoredEntry): void {
     let sum = mixed(mixed(mixed(mixed(this.value, index), term), entryKindId(kind)), end - start);
-    if (end > start) sum = crc32(slab.bytes.subarray(start, end), sum);
-    this.value = sum;
+    const { bytes } = slab;
+    if (end - start >= CRC_BYTES_MIN) sum = crc32(bytes.subarray(start, end), sum >>> 0);
+    else {
+      let at = start;
+      for (; at + 4 <= end; at += 4) sum = mixed(sum, wordAt(bytes, at));
+      for (; at < end; at++) sum = mixed(sum, bytes[at] ?? 0);
+    }
+    this.value = sum | 0;
     this.count++;
   }
 }
 
-/** A step of the FNV-1a hash, which is much cheaper than a call of `crc32`. */
+function wordAt(bytes: Uint8Array, at: number): number {
+  return (bytes[at] ?? 0) | (bytes[at + 1] ?? 0) << 8 | (bytes[at + 2] ?? 0) << 16 |
+    (bytes[at + 3] ?? 0) << 24;
+}
+
+/** Adds 32 bits to a hash. The shift lets the high bits affect the low ones. */
 function mixed(sum: number, value: number): number {
-  return Math.imul(sum ^ value, 0x01000193) >>> 0;
+  const product = Math.imul(sum ^ value, 0x85ebca6b);
+  return product ^ (product >>> 15);
 }
 
 /** A group's log, and the entries of it that were copied or read back so far. */

@@ -52,6 +52,8 @@ class GroupReplay {
    * index.
    */
   #evictsBelow = 0;
+  /** What the sink has returned for an entry that needed no slot, until the next `handOver()`. */
+  #accepting: Promise<void> | undefined;
 
   constructor(group: number, { pin, sinkOf, rereader }: ReplayOptions) {
     this.pin = pin;
@@ -84,6 +86,19 @@ class GroupReplay {
     this.taken = Math.min(this.taken, Math.max(0, index - 1));
   }
 
+  /** Adds an entry, whose payload the next record can overwrite. */
+  add(entry: StoredEntry, sequence: number, position: number): void {
+    const { slots, track, sink } = this, { index, term, payload } = entry;
+    if (sink?.takesReplaced !== true || index !== track.last + 1 || index < slots.end) {
+      return slots.load(entry, sequence, position);
+    }
+    // This entry needn't wait, so it needs neither a slot nor a copy.
+    track.append(index, term);
+    this.pin(track, sequence, index, recordBytes(payload.end - payload.start), position);
+    this.taken = index;
+    this.#accepting = sink.accept(entry);
+  }
+
   /**
    * Passes the final entries to the sink. Returns a promise if that can't finish synchronously.
    *
@@ -91,7 +106,8 @@ class GroupReplay {
    * can the length of the log prove that earlier entries are final
    */
   handOver(hasNewCommand: boolean): Promise<void> | undefined {
-    const waiting = this.#handOverUntilWait(hasNewCommand);
+    const waiting = this.#accepting ?? this.#handOverUntilWait(hasNewCommand);
+    this.#accepting = undefined;
     return waiting && this.#handOverAfter(waiting, hasNewCommand);
   }
 
@@ -236,7 +252,7 @@ export class Replay {
       return;
     }
     const payload = { slab, start, end: start + record.length };
-    group.slots.load({ index, term, kind, payload }, sequence, position);
+    group.add({ index, term, kind, payload }, sequence, position);
     this.#hasNewCommand = kind === "command" && index === group.slots.end - 1;
   }
 
