@@ -22,6 +22,8 @@ const BUSY_SHARE = 0.8;
 const QUEUED_WRITES = 32;
 /** Reads and large writes queue up in the event loop instead, which delays its timers. */
 const QUEUED_LATE_MS = 10;
+/** Its own helper threads, which collect garbage, make a shard wait for less of its busy time. */
+const WAITING_PART = 0.4;
 /** The node warns if most of this many measurements agree, so a short burst doesn't count. */
 const MEASUREMENTS = 3;
 
@@ -113,7 +115,7 @@ function warningOf(shards: readonly Period[]): string | undefined {
 
 /** The cause, and what helps. @param busy those of `shards` that count as busy */
 function adviceOf(shards: readonly Period[], busy: readonly Period[], busiest: Period): string {
-  if (busiest.waiting >= busiest.busy / 3) {
+  if (busiest.waiting >= WAITING_PART * busiest.busy) {
     return "it waits for CPU cores that other processes use; run fewer of them on its host, or " +
       "give it cores of its own";
   }
