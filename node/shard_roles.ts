@@ -16,6 +16,8 @@ export type RolesConfig =
 const GROUP_PART = 1 / 4;
 /** The same in a cluster, where one node handles the request, but all replicas apply the append. */
 const REPLICATED_GROUP_PART = 3 / 8;
+/** With further owners, smaller batches use up all but this fraction of the time that they gain. */
+const SPARE_OF_FURTHER_OWNERS = 0.4;
 /** The usual numbers of voters. */
 const VOTER_COUNTS = [3, 5];
 
@@ -63,5 +65,6 @@ function clusterOwnersOf(config: RolesConfig): number {
  */
 export function connectionWeightOf(shard: number, config: RolesConfig, owners: number): number {
   if (shard >= owners || owners === config.cores) return 1;
-  return Math.max(0, 1 - groupPartOf(config) * config.cores / owners);
+  const spare = Math.max(0, 1 - groupPartOf(config) * config.cores / owners);
+  return owners > busyOwnersOf(config) ? SPARE_OF_FURTHER_OWNERS * spare : spare;
 }

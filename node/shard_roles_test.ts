@@ -59,6 +59,7 @@ Deno.test("connectionWeightOf() gives fewer connections to shards with groups", 
   assert.deepEqual(percents(1, 1), [100]);
   assert.deepEqual(percents(2, 1), [50, 100]);
   assert.deepEqual(percents(2, 1, { cluster }), [25, 100]);
+  assert.deepEqual(percents(4, 2, { cluster }), [10, 10, 100, 100]);
   assert.deepEqual(percents(8, 2), [0, 0, 100, 100, 100, 100, 100, 100]);
   assert.deepEqual(percents(6, 2), [25, 25, 100, 100, 100, 100]);
   assert.equal(percents(8, 1)[0], 0);
