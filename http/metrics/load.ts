@@ -126,7 +126,7 @@ function adviceOf(shards: readonly Period[], busy: readonly Period[], busiest: P
   const which = shards.length === 1
     ? "its only shard is"
     : `${busy.length} of its ${shards.length} shards ${busy.length === 1 ? "is" : "are"}`;
-  return `${which} busy; give it more cores, and a --profile or --core-count that uses them`;
+  return `${which} busy; give it more cores, or raise any limit that --core-count or --profile sets`;
 }
 
 /** Whether a group of a busy shard has over half of the node's entries on top of its even share. */

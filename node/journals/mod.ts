@@ -17,6 +17,7 @@
 
 import { messageOf } from "../../io/errors.ts";
 import type { Disk, LogLine, Random } from "../../io/mod.ts";
+import { formatSize } from "../../protocol/mod.ts";
 import { type Identity, readIdentity, writeIdentity } from "../../storage/identity.ts";
 import { SEGMENT_BYTES } from "../../storage/journal/mod.ts";
 import type { Config } from "../config/mod.ts";
@@ -24,7 +25,10 @@ import { ownersOf, type RolesConfig } from "../shard_roles.ts";
 import { checkAttempts, readAttempts, writeAttempts } from "./attempts.ts";
 import { discardDraft, writeDraft } from "./draft.ts";
 import { finishJournals } from "./finish.ts";
-import { checkRoom, draftBytes } from "./room.ts";
+import { checkRoom, draftBytes, journalBytes } from "./room.ts";
+
+/** Rewriting this much can take so long that an operator would take a silent start for a hang. */
+const SLOW_BYTES = 256 << 20;
 
 /** The options that decide about a node's journals. */
 export type JournalsConfig = RolesConfig & Pick<Config, "dataDir" | "raftGroupCount"> & {
@@ -57,11 +61,11 @@ export async function shouldAddJournals(
   const { dataDir, segmentBytes = SEGMENT_BYTES } = config;
   try {
     await checkAttempts(disk, dataDir);
-    await checkRoom(
-      disk,
-      dataDir,
-      await draftBytes(disk, dataDir, wantedJournals(config), segmentBytes),
-    );
+    const bytes = await journalBytes(disk, dataDir);
+    await checkRoom(disk, dataDir, draftBytes(bytes, wantedJournals(config), segmentBytes));
+    if (bytes >= SLOW_BYTES) {
+      log(`adding journals, which rewrites ${formatSize(bytes)}, so this start takes longer`);
+    }
     return true;
   } catch (reason) {
     log(keptLine(config, found, messageOf(reason)), "warn");

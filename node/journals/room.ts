@@ -12,15 +12,15 @@ import { segmentName, segmentsAmong } from "../../storage/journal/names.ts";
 const MIB = 1 << 20;
 
 /** Estimates the size of a draft with `count` journals, assuming that all old entries are needed. */
-export async function draftBytes(
-  disk: Disk,
-  directory: string,
-  count: number,
-  segmentBytes: number,
-): Promise<number> {
-  const folder = `${directory}/journal`;
+export function draftBytes(oldBytes: number, count: number, segmentBytes: number): number {
   // Each journal has a small first segment, one that it has only begun, and a spare file.
-  let bytes = count * (Math.min(FIRST_SEGMENT_BYTES, segmentBytes) + 2 * segmentBytes);
+  return oldBytes + count * (Math.min(FIRST_SEGMENT_BYTES, segmentBytes) + 2 * segmentBytes);
+}
+
+/** Returns the size of a data directory's journals. */
+export async function journalBytes(disk: Disk, directory: string): Promise<number> {
+  const folder = `${directory}/journal`;
+  let bytes = 0;
   for (const { journal, sequence } of segmentsAmong(await disk.list(folder))) {
     const path = `${folder}/${segmentName(journal, sequence)}`;
     const file = await disk.open(path, { create: false, readOnly: true });

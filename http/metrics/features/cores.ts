@@ -9,7 +9,7 @@ export const CORE_METRICS: Section = {
     gauge(
       "ursula_near_capacity",
       "near_capacity",
-      "1 if a shard is busy, and work [queues up for it](operations.md#see-how-much-room-is-left).",
+      "1 if a shard is busy, and work queues up for it.",
     ),
     gauge(
       "ursula_busy_ratio",
