@@ -72,7 +72,6 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Restartabl
         scratch,
         isStarted,
         // Existing data can have a long journal.
-        patienceMs: directory === undefined ? undefined : 120_000,
       });
     },
   };

@@ -8,7 +8,7 @@ import { SERVER_CORE } from "./cores.ts";
 import type { Running, StartOptions } from "./peer.ts";
 
 /** How long a server may take to answer its first request. */
-const START_PATIENCE_MS = 30_000;
+const START_PATIENCE_MS = 120_000;
 
 /** The running servers. */
 const running = new Set<Running>();
@@ -41,8 +41,6 @@ export interface ServerProcess {
   isStarted?: StartOptions["isStarted"];
   /** For a program without a port: what it prints when it is ready. */
   readyText?: string;
-  /** How long it may take to get ready. @default 30_000 */
-  patienceMs?: number;
 }
 
 /** Starts a server. @throws {Error} with its output, if it exits or doesn't get ready in time */
@@ -79,7 +77,7 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
 
   const started: Running = { pid: child.pid, port: server.port, prefix: server.prefix, stop };
   running.add(started);
-  const deadline = performance.now() + (server.patienceMs ?? START_PATIENCE_MS);
+  const deadline = performance.now() + START_PATIENCE_MS;
   const { readyText, isStarted, port, prefix } = server;
   const isReady = readyText ? () => said.text.includes(readyText) : server.answers ?? answers;
   while (!await (isStarted?.(`http://127.0.0.1:${port}${prefix}`) ?? isReady(port))) {

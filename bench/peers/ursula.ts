@@ -71,7 +71,6 @@ function ursula(name: string, fsync: "always" | "never"): RestartablePeer {
         prefix: `/${BUCKET}/`,
         scratch,
         isStarted,
-        patienceMs: directory === undefined ? undefined : 120_000,
       });
       return isStarted === undefined ? makeBucket(running) : running;
     },
