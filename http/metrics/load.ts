@@ -15,6 +15,7 @@ import {
   type ShardLoad,
 } from "../../shard/mod.ts";
 import { OPERATION } from "../exchange.ts";
+import { sum } from "./json.ts";
 
 /** A shard with this busy share counts as busy. */
 const BUSY_SHARE = 0.8;
@@ -87,7 +88,7 @@ interface Totals {
 function totalsOf({ work, traffic }: PlaneFacts): (readonly [number, Totals])[] {
   if (work?.coreTime === undefined) return [];
   const { sumMs: lateMs, count: ticks } = durationFactsOf([work.loopDelay]);
-  const writeMs = sum(WRITES.map((write) => durationFactsOf([traffic.durations], write).sumMs));
+  const writeMs = sum(WRITES, (write) => durationFactsOf([traffic.durations], write).sumMs);
   const applied = new Map(work.applied);
   return [[work.shard, { ...work.coreTime, writeMs, lateMs, ticks, applied }]];
 }
@@ -107,7 +108,7 @@ function periodOf(before: Totals, now: Totals, ms: number): Omit<Period, "shard"
 function warningOf(shards: readonly Period[]): string | undefined {
   const busy = shards.filter(({ busy }) => busy >= BUSY_SHARE).sort((a, b) => b.busy - a.busy);
   const [busiest] = busy;
-  const isQueued = sum(shards.map(({ writes }) => writes)) >= QUEUED_WRITES * shards.length ||
+  const isQueued = sum(shards, ({ writes }) => writes) >= QUEUED_WRITES * shards.length ||
     busy.some(({ lateMs }) => lateMs >= QUEUED_LATE_MS);
   if (busiest === undefined || !isQueued) return undefined;
   return `is near its capacity, because ${adviceOf(shards, busy, busiest)}`;
@@ -132,10 +133,6 @@ function adviceOf(shards: readonly Period[], busy: readonly Period[], busiest: P
 /** Whether a group of a busy shard has over half of the node's entries on top of its even share. */
 function hasBusyGroup(shards: readonly Period[], busy: readonly Period[]): boolean {
   const all = shards.flatMap(({ entries }) => entries);
-  const limit = sum(all) * (1 + 1 / all.length) / 2;
+  const limit = sum(all, (count) => count) * (1 + 1 / all.length) / 2;
   return busy.some(({ entries }) => entries.some((count) => count > limit));
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
