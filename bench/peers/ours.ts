@@ -71,7 +71,6 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Restartabl
         prefix: "/v1/stream/",
         scratch,
         isStarted,
-        // Existing data can have a long journal.
       });
     },
   };

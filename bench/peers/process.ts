@@ -7,7 +7,7 @@
 import { SERVER_CORE } from "./cores.ts";
 import type { Running, StartOptions } from "./peer.ts";
 
-/** How long a server may take to answer its first request. */
+/** How long a server may take to answer its first request, even with a long journal or many shards. */
 const START_PATIENCE_MS = 120_000;
 
 /** The running servers. */
