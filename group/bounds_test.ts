@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
 import { GivenReplicas } from "../tests/fixtures/replicas.ts";
 import type { CommandResult, Group, LiveEvent } from "./mod.ts";
+import { watchIn } from "../tests/fixtures/watches.ts";
 
 const KEY = "demo/a";
 const NOW = { key: KEY, from: "now", maxBytes: 0, touch: false } as const;
@@ -61,7 +62,7 @@ Deno.test("a follower that lacks entries for want of room ends its live reads", 
   const { replicas, leader, one, incarnation } = await given();
   const events: LiveEvent[] = [];
   let watched = false;
-  Promise.resolve(one.watch(KEY, incarnation, (event) => events.push(event)))
+  Promise.resolve(watchIn(one, KEY, incarnation, (event) => events.push(event)))
     .then((facts) => watched = facts !== undefined);
   await replicas.until(() => watched || undefined);
   one.acceptEntries(false);
@@ -71,7 +72,7 @@ Deno.test("a follower that lacks entries for want of room ends its live reads", 
   await replicas.run(2_000);
   assert.deepEqual(events.map(({ ended, lost }) => [ended, lost]), [[true, true]]);
   let result: unknown;
-  Promise.resolve(one.watch(KEY, incarnation, () => {})).then((facts) => result = [facts]);
+  Promise.resolve(watchIn(one, KEY, incarnation, () => {})).then((facts) => result = [facts]);
   await replicas.run(1_000);
   assert.equal(result, undefined, "nobody is told what the stream was");
   one.acceptEntries(true);

@@ -10,6 +10,7 @@ import {
   type RaftMessage,
 } from "./mod.ts";
 import { RAFT_TIMING } from "./options.ts";
+import { watchIn } from "../tests/fixtures/watches.ts";
 
 const KEY = "demo/a";
 
@@ -225,7 +226,7 @@ Deno.test("a read or a live reader renews the TTL", async () => {
   group.read({ key: KEY, from: "now", maxBytes: 0, touch: true });
   assert.equal(touched(given), 0, "touches are coarse");
   const watcher = () => {};
-  group.watch(KEY, incarnation, watcher);
+  watchIn(group, KEY, incarnation, watcher);
   for (let second = 0; second < 30; second++) {
     await clock.run(1_000);
     touched(given);
@@ -244,7 +245,7 @@ Deno.test("watch() tells every byte once, in order, and then that the stream clo
   given.turn();
   const events: LiveEvent[] = [];
   const watcher = (event: LiveEvent) => events.push(event);
-  const facts = now(given.group.watch(KEY, given.incarnation, watcher));
+  const facts = now(watchIn(given.group, KEY, given.incarnation, watcher));
   assert.equal(facts?.tail, 6);
   given.propose(appendOf(KEY, "one"));
   given.propose(appendOf(KEY, "two"));
@@ -266,7 +267,7 @@ Deno.test("watch() tells every byte once, in order, and then that the stream clo
 
 Deno.test("watch() answers undefined when the incarnation is not there", () => {
   const given = withStream();
-  assert.equal(given.group.watch(KEY, "another", () => assert.fail()), undefined);
+  assert.equal(watchIn(given.group, KEY, "another", () => assert.fail()), undefined);
   given.propose(appendOf(KEY, "x"));
   given.turn();
 });
@@ -274,7 +275,7 @@ Deno.test("watch() answers undefined when the incarnation is not there", () => {
 Deno.test("close() answers outcome_unknown to whoever waits, once, and ends watches", () => {
   const given = withStream();
   const events: LiveEvent[] = [];
-  given.group.watch(KEY, given.incarnation, (event) => events.push(event));
+  watchIn(given.group, KEY, given.incarnation, (event) => events.push(event));
   const results = given.propose(appendOf(KEY, "one"));
   const readies = given.group.absorb();
   given.group.close();

@@ -9,6 +9,7 @@ import {
   type ReadResult,
 } from "./mod.ts";
 import { GroupState, newSlab } from "../stream/mod.ts";
+import { watchIn } from "../tests/fixtures/watches.ts";
 
 const KEY = "demo/a";
 const READ = { key: KEY, from: "start", maxBytes: 10_000, touch: false } as const;
@@ -91,7 +92,7 @@ Deno.test("a replica that is cut off refuses reads in the end, and ends its live
   assert.ok("incarnation" in found);
   const events: LiveEvent[] = [];
   let watched: unknown;
-  Promise.resolve(follower.watch(KEY, found.incarnation, (event) => events.push(event)))
+  Promise.resolve(watchIn(follower, KEY, found.incarnation, (event) => events.push(event)))
     .then((facts) => watched = facts);
   await replicas.until(() => watched);
   isolate(replicas, follower);
@@ -107,7 +108,7 @@ Deno.test("a watch misses nothing that is applied before its caller has heard th
   const found = follower.state.find(KEY);
   assert.ok("incarnation" in found);
   const events: LiveEvent[] = [];
-  const watching = follower.watch(KEY, found.incarnation, (event) => events.push(event));
+  const watching = watchIn(follower, KEY, found.incarnation, (event) => events.push(event));
   replicas.settleAtOnce();
   leader.propose({ type: "delete", key: KEY }, () => {});
   replicas.settleAtOnce();

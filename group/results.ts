@@ -56,6 +56,17 @@ export interface Unavailable {
   readonly fullMemory?: { readonly node: number; readonly use: string };
 }
 
+/** Whether a result is {@linkcode Unavailable}. */
+export function isUnavailable(result: unknown): result is Unavailable {
+  return typeof result === "object" && result !== null && "unavailable" in result;
+}
+
+/** Whether a request has failed for lack of a leader, which another node or a later attempt may have. */
+export function isLeaderless(result: unknown): boolean {
+  return isUnavailable(result) &&
+    (result.unavailable === "not_leader" || result.unavailable === "no_leader");
+}
+
 /** Converts the error of an unreadable or damaged table to a result. Rethrows any other error. */
 export function refuseIfUnreadable(error: unknown): Unavailable {
   if (error instanceof TableDamaged) return { unavailable: "overloaded", isDamaged: true };
@@ -130,13 +141,45 @@ export interface ReadRequest {
   readonly skipColdFetch?: boolean;
   /** Asks for the stream's checkpoint. Used with `maxBytes: 0`. */
   readonly wantsCheckpoint?: boolean | undefined;
-  /** Whether the read extends a TTL. All reads do, except HEAD (protocol §5.1). */
+  /** Forbids asking another node, if this node's replica can't serve the read. */
+  readonly isHere?: boolean;
+  /**
+   * Whether the read extends a TTL. All reads do, except HEAD (protocol §5.1). A watch that the read
+   * begins does so until it ends.
+   */
   readonly touch: boolean;
+}
+
+/** A read that only serves to begin a watch. Its plan is empty, and says where the events begin. */
+export interface WatchRequest extends ReadRequest {
+  readonly incarnation: string;
+  readonly onlyWatches: true;
+}
+
+/** Returns the request for a watch of an incarnation. */
+export function watchRequest(key: StreamKey, incarnation: string, touch: boolean): WatchRequest {
+  return { key, from: "now", maxBytes: 0, incarnation, touch, onlyWatches: true };
+}
+
+/** Whether a read is a {@linkcode WatchRequest}. */
+export function onlyWatches(request: ReadRequest): request is WatchRequest {
+  return "onlyWatches" in request;
+}
+
+/** Returns the result of a {@linkcode watchRequest}. */
+export function watchedFrom(facts: StreamFacts): ReadResult {
+  const { tail } = facts;
+  const plan = { facts, from: tail, next: tail, slices: [], upToDate: true, snapshot: undefined };
+  return { plan, isWatched: true };
 }
 
 /** The result of a read: a plan that says where the requested bytes are, or a failure. */
 export type ReadResult =
-  | { readonly plan: ReadPlan }
+  | {
+    readonly plan: ReadPlan;
+    /** Set if the read's watcher gets the stream's events, from `plan.facts.tail` on. */
+    readonly isWatched?: true;
+  }
   | Extract<Outcome, { refused: unknown } | { ok: "moved" }>
   | Unavailable;
 

@@ -6,6 +6,7 @@ import type { Group } from "./mod.ts";
 import { RAFT_TIMING } from "./options.ts";
 import { joinSlices } from "./results.ts";
 import { type LiveEvent, Watches } from "./watch.ts";
+import { watchIn } from "../tests/fixtures/watches.ts";
 
 const KEY = "demo/a";
 const TIMEOUT_MS = RAFT_TIMING.electionTimeoutMs;
@@ -201,7 +202,7 @@ async function givenReplicas(pick: (leader: Group, others: Group[]) => Group) {
   const watched = pick(leader, others);
   const events: LiveEvent[] = [];
   let facts: unknown;
-  Promise.resolve(watched.watch(KEY, created.facts.incarnation, (event) => events.push(event)))
+  Promise.resolve(watchIn(watched, KEY, created.facts.incarnation, (event) => events.push(event)))
     .then((found) => facts = found);
   await replicas.until(() => facts);
   return { replicas, leader, others, watched, events };

@@ -25,7 +25,7 @@ const WAITING_MIN = 4_096;
 const CATCH_UP_BYTES = 1024 * 1024;
 
 /** The result of a read of a stream. */
-export type Found = Awaited<ReturnType<Streams["read"]>>;
+export type Found = Awaited<ReturnType<Streams["readLive"]>>;
 
 /**
  * Returns how many reads may be queued for one stream or caller. This equals the limit on live

@@ -1,9 +1,9 @@
-import { type Unavailable, UNKNOWN } from "../group/mod.ts";
+import { isUnavailable, type Unavailable, UNKNOWN } from "../group/mod.ts";
 import type { UpgradeFinished } from "../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../shard/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import { COMMAND_VERSION } from "../stream/mod.ts";
-import { allGroups, isUnavailable } from "./routing/cluster.ts";
+import { allGroups } from "./routing/cluster.ts";
 
 /** The part of a node that is needed to finish an upgrade. */
 export interface UpgradingNode {

@@ -268,6 +268,16 @@ Deno.test("resolve() resolves many calls, in any order", async () => {
   for (const call of open) assert.equal(outcomes.get(call), "unanswered");
 });
 
+Deno.test("expire() ends a call at its deadline, even if it is still being sent", async () => {
+  const { clock, calls } = given();
+  const replies = [100, 101].map((deadlineMs) =>
+    calls.begin(() => ({ any: false, all: false }), deadlineMs)
+  );
+  clock.nowMs = 100;
+  calls.expire();
+  assert.deepEqual([await replies[0], calls.size], [{ failed: "unanswered" }, 1]);
+});
+
 Deno.test("resolve() ignores calls that are over or unknown", async () => {
   const { clock, calls, outcomes, begin } = given();
   const [first, second] = [begin(), begin()];

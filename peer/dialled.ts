@@ -33,12 +33,11 @@ export class DialledConnection implements SessionOwner {
   call(
     kind: PeerKind,
     parts: readonly Uint8Array[],
-    { lasts }: CallOptions,
+    { lasts, deadlineMs }: CallOptions,
   ): Promise<Uint8Array | CallFailed> {
     const { outgoing } = this.session, flow = this.#context.flowOf(kind);
-    return this.#calls.begin((call) =>
-      outgoing.queue("bulk", CALL, kind, call, parts, flow, lasts)
-    );
+    const queue = (call: number) => outgoing.queue("bulk", CALL, kind, call, parts, flow, lasts);
+    return this.#calls.begin(queue, deadlineMs);
   }
 
   /** Call this every `TICK_MS`. */

@@ -31,6 +31,7 @@
 
 export * from "./types.ts";
 export { PEER_PROTOCOL_VERSION } from "./bounds.ts";
+export { CallTable } from "./call_table.ts";
 export { ClockSkew, WALL_OFFSET_MS_MAX } from "./clock_skew.ts";
 export { ANY_NODE, GUEST, MOVES_TO } from "./compatibility.ts";
 export type { PeerProblem } from "./context.ts";

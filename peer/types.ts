@@ -100,6 +100,8 @@ export interface PeerMessage {
 export interface CallOptions {
   /** Set if the caller never changes payload buffers above 64 KiB, so they needn't be copied. */
   readonly lasts?: boolean;
+  /** The call ends as `unanswered` at the first tick after this time of the monotonic clock. */
+  readonly deadlineMs?: number | undefined;
 }
 
 /** Why a call has no reply. */

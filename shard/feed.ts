@@ -1,9 +1,8 @@
-import { isBucketWatch, type LiveEvent } from "../group/mod.ts";
-import type { StreamFacts, StreamKey } from "../stream/mod.ts";
+import type { LiveEvent } from "../group/mod.ts";
+import type { StreamFacts } from "../stream/mod.ts";
 import { Audience, type AudienceHost, type Seat } from "./fan_out/audience.ts";
 import type { FanOut } from "./fan_out/fan_out.ts";
 import { FeedBatch, joinEvents } from "./feed_batch.ts";
-import type { GroupAccess } from "./group_access.ts";
 
 /**
  * Maximum number of batches that a feed caches. Readers that are served one after the other mostly
@@ -147,111 +146,4 @@ export class Feed implements AudienceHost<FeedReader, LiveEvent> {
   onSweepEnd(): void {
     this.#batches = undefined;
   }
-}
-
-/** The feeds of one shard: one per stream and incarnation, however many readers it has. */
-export class Feeds {
-  readonly #access: GroupAccess;
-  readonly #fanOut: FanOut;
-  readonly #feeds = new Map<string, Promise<Feed | undefined> | Feed>();
-
-  constructor(access: GroupAccess, fanOut: FanOut) {
-    this.#access = access;
-    this.#fanOut = fanOut;
-  }
-
-  /** Number of streams that this shard watches. */
-  get size(): number {
-    return this.#feeds.size;
-  }
-
-  /** Number of readers of each stream that were added before a time of the wall clock. */
-  readers(timeMs: number): Map<StreamKey, number> {
-    const readers = new Map<StreamKey, number>();
-    for (const [name, feed] of this.#feeds) {
-      const key = name.slice(name.indexOf(" ") + 1);
-      if (feed instanceof Feed && !isBucketWatch(key)) {
-        readers.set(key, (readers.get(key) ?? 0) + feed.countBefore(timeMs));
-      }
-    }
-    return readers;
-  }
-
-  /**
-   * Returns the feed of a stream; undefined if that incarnation doesn't exist. The caller must add
-   * a reader or cancel, because the watch stays open until then.
-   *
-   * @param touch whether the readers extend the stream's TTL. Each value gets a separate feed.
-   */
-  open(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    touch = true,
-  ): Promise<Feed | undefined> | Feed | undefined {
-    const name = `${incarnation} ${touch ? "" : "-"}${key}`;
-    const known = this.#feeds.get(name);
-    if (known !== undefined) return announced(known);
-    let feed: Feed | undefined;
-    let isWatching = false;
-    let early: LiveEvent[] = [];
-    const watcher = (event: LiveEvent) => {
-      if (feed === undefined || !isWatching) return void early.push(event);
-      if (event.lost && this.#access.continues && !isBucketWatch(key)) {
-        return void resume(feed, event);
-      }
-      if (event.ended) this.#feeds.delete(name);
-      feed.deliver(event);
-    };
-    const deliverEarly = () => {
-      isWatching = true;
-      const events = early;
-      early = [];
-      for (const event of events) watcher(event);
-    };
-    /** Restarts a lost watch, which another replica may be able to serve. */
-    const resume = async (feed: Feed, lost: LiveEvent) => {
-      isWatching = false;
-      const facts = await this.#access.watch(group, key, incarnation, watcher, touch);
-      const from = feed.position;
-      if (this.#feeds.get(name) !== feed) {
-        this.#access.unwatch(group, key, watcher);
-      } else if (facts === undefined || facts.tail < from) {
-        this.#feeds.delete(name);
-        feed.deliver(lost);
-      } else {
-        const { tail: to, closed } = facts;
-        if (to > from || closed !== feed.closed) {
-          feed.deliver({ from, to, slices: undefined, closed, ended: false });
-        }
-        deliverEarly();
-      }
-    };
-    const begin = (facts: StreamFacts | undefined): Feed | undefined => {
-      this.#feeds.delete(name);
-      if (facts === undefined) return undefined;
-      feed = new Feed(facts, this.#fanOut, () => {
-        this.#feeds.delete(name);
-        this.#access.unwatch(group, key, watcher);
-      });
-      this.#feeds.set(name, feed);
-      deliverEarly();
-      return feed;
-    };
-    const watched = this.#access.watch(group, key, incarnation, watcher, touch);
-    if (!(watched instanceof Promise)) return begin(watched)?.announce();
-    const opening = watched.then(begin);
-    this.#feeds.set(name, opening);
-    return announced(opening);
-  }
-}
-
-/**
- * Registers the caller as a future reader of the feed. If the feed is still opening, all callers
- * that wait for it are registered before any of them can leave and thereby close it.
- */
-function announced(
-  feed: Promise<Feed | undefined> | Feed,
-): Promise<Feed | undefined> | Feed {
-  return feed instanceof Promise ? feed.then((opened) => opened?.announce()) : feed.announce();
 }

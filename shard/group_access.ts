@@ -6,7 +6,7 @@ import type {
   Unavailable,
   Watcher,
 } from "../group/mod.ts";
-import type { Command, StreamFacts, StreamKey } from "../stream/mod.ts";
+import type { Command, StreamKey } from "../stream/mod.ts";
 import type { FieldsOf, QuestionName, ResultOf } from "./rpc/questions.ts";
 
 /** Access to groups: those of a shard, a node or the whole cluster. */
@@ -16,8 +16,11 @@ export interface GroupAccess {
   propose(group: number, command: Command, done: (result: CommandResult) => void): void;
   /** {@linkcode GroupAccess.propose} as a promise. */
   submit(group: number, command: Command): Promise<CommandResult>;
-  /** Reads one stream. */
-  read(group: number, request: ReadRequest): MaybePromise<ReadResult>;
+  /**
+   * Reads one stream. With a watcher, it also begins a watch if the result says `isWatched`, which a
+   * successful `watchRequest()` always does. Events can arrive before the result.
+   */
+  read(group: number, request: ReadRequest, watcher?: Watcher): MaybePromise<ReadResult>;
   /** Asks a question, see `rpc/questions.ts`. */
   ask<Q extends QuestionName>(
     group: number,
@@ -31,17 +34,6 @@ export interface GroupAccess {
     question: Q,
     fields: FieldsOf<Q>,
   ): Promise<ResultOf<Q> | Unavailable>;
-  /**
-   * Starts to watch a stream; undefined if that incarnation doesn't exist. Extends its TTL until the
-   * watch ends, unless `touch` is false.
-   */
-  watch(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch?: boolean,
-  ): MaybePromise<StreamFacts | undefined>;
   /** Whether a watch that was lost may continue on another node. */
   readonly continues?: boolean;
   /** Stops watching. */

@@ -288,6 +288,7 @@ export async function openShard(
     journal: space && (() => journalFactsOf(journals, syncs.cells)),
     cluster: clusterPartsOf(peers, raftSender, lanes, setup, io, hooks, cold),
     isAlone,
+    leaders: setup.leaders,
     wall: new AgreedClock(io.clock, peers, others, hooks.log, ownWallOf(lastStampMs, setup, parts)),
     stretches: new StretchReads(cold?.reads, io.clock, hooks.log),
     kept: rangeReads.kept,

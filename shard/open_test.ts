@@ -5,6 +5,7 @@ import { type GivenShard, givenShard } from "../tests/fixtures/shard.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import type { SimDisk } from "../tests/sim/disk.ts";
 import type { ShardSetup } from "./setup.ts";
+import { watchThrough } from "../tests/fixtures/watches.ts";
 
 const SETUP = { directory: "/data", groupCount: 4, journalCount: 2 };
 /** Small enough for a few appends to cause a RaftSnapshot. */
@@ -151,7 +152,7 @@ Deno.test("stop() finishes what is under way, refuses the rest, and ends watches
   const found = shard.read(0, { key: "demo/0", from: "now", maxBytes: 0, touch: false });
   assert.ok("plan" in found);
   const events: boolean[] = [];
-  shard.watch(0, "demo/0", found.plan.facts.incarnation, ({ ended }) => events.push(ended));
+  watchThrough(shard, 0, "demo/0", found.plan.facts.incarnation, ({ ended }) => events.push(ended));
   const underWay = shard.submit(0, appendOf("demo/0", "last"));
   const stopped = open.stop();
   const late = shard.submit(0, appendOf("demo/0", "late"));

@@ -194,6 +194,8 @@ export interface ShardSetup {
    * in tests.
    */
   readonly fitness?: Int32Array;
+  /** The table of leaders that the shards share; see `sharedLeaders()`. Undefined in tests. */
+  readonly leaders?: Uint32Array;
   /** If even the fastest writes wait longer than this, the shard begins to refuse writes. */
   readonly appendWaitMsMax?: number;
   /**

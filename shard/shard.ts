@@ -7,6 +7,7 @@ import {
   type ReadRequest,
   type ReadResult,
   type SharedBody,
+  SILENT_MS_MAX,
   SUPERSEDED,
   type Unavailable,
   type Watcher,
@@ -20,7 +21,6 @@ import {
   isSmallObject,
   logIndexOf,
   type ObjectName,
-  type StreamFacts,
   type StreamKey,
 } from "../stream/mod.ts";
 import type { GroupBackups } from "./backups/group_backups.ts";
@@ -63,6 +63,7 @@ import type {
 import type { Removals } from "./replication/removals.ts";
 import type { StalledFollowers } from "./replication/stalled_followers.ts";
 import type { EarlyBodies } from "./rpc/early_bodies.ts";
+import { Leaders, sharedLeaders } from "./rpc/leaders.ts";
 import type { Peers } from "./rpc/peers.ts";
 import { Stalls } from "./load/stalls.ts";
 import type { ShardHooks, Submit } from "./setup.ts";
@@ -139,7 +140,9 @@ export class Shard {
   readonly #cluster: ClusterParts;
   readonly #isAlone: () => boolean;
   readonly #ticks: GroupTicks;
-  readonly #leaders: LeaderChanges;
+  readonly #leaderChanges: LeaderChanges;
+  /** Which node leads each group, also for the groups of other shards. */
+  readonly leaders: Leaders;
   /** The cold tier's jobs and reads; undefined without cold storage. */
   readonly cold: ColdWork | undefined;
   readonly #sweeper: Sweeper | undefined;
@@ -172,6 +175,8 @@ export class Shard {
     cluster: ClusterParts;
     /** Returns whether there are no other nodes. */
     isAlone: () => boolean;
+    /** The node's table of leaders; undefined if this is its only shard. */
+    leaders?: Uint32Array | undefined;
     wall: Wall;
     cold?: ColdWork;
     /**
@@ -205,7 +210,8 @@ export class Shard {
     this.#journal = options.journal;
     this.#cluster = options.cluster;
     this.#isAlone = options.isAlone;
-    this.#leaders = new LeaderChanges(options.log);
+    this.#leaderChanges = new LeaderChanges(options.log);
+    this.leaders = new Leaders(options.leaders ?? sharedLeaders(options.groupCount));
     this.cold = options.cold;
     this.#sweeper = options.sweeper;
     this.stretches = options.stretches;
@@ -270,6 +276,14 @@ export class Shard {
   /** Whether the disk hangs, so that replicas get nothing new. */
   get hangs(): boolean {
     return this.#pace?.hangs === true;
+  }
+
+  /** Whether a replica leads, or has heard from a leader recently. */
+  hearsLeader(replica: Group, nowMs: number): boolean {
+    // A leader needs no further check, because it steps down by itself if it loses its majority.
+    if (replica.leads) return true;
+    // Don't trust heartbeats on a bad link: small packets get through while entries are lost.
+    return !this.fitness.has(FITNESS.network) && replica.silentMs(nowMs) <= SILENT_MS_MAX;
   }
 
   /** Ids of this shard's groups. */
@@ -344,10 +358,10 @@ export class Shard {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
+  read(group: number, request: ReadRequest, watcher?: Watcher): MaybePromise<ReadResult> {
     this.#reads++;
     const complete = request.skipColdFetch ? ownResult : this.cold?.reads.complete;
-    return this.group(group).read(request, complete);
+    return this.group(group).read(request, complete, watcher);
   }
 
   /** Reads a range of an object. @throws RangeError if it is out of bounds or too long */
@@ -440,16 +454,6 @@ export class Shard {
   /** Processes a step of a RaftSnapshot's transfer. Returns the reply for the sender. */
   install(group: Group, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> {
     return this.#cluster.receiver.receive(group, from, bytes);
-  }
-
-  watch(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch?: boolean,
-  ): MaybePromise<StreamFacts | undefined> {
-    return this.group(group).watch(key, incarnation, watcher, touch);
   }
 
   unwatch(group: number, key: StreamKey, watcher: Watcher): void {
@@ -571,10 +575,23 @@ export class Shard {
       if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
       this.cold?.tick(nowMs, this.room.hot);
     }
+    this.#publishLeaders(nowMs, all);
     this.#pace?.tick(nowMs);
     this.fitness.tick();
     this.#sweeper?.poll(nowMs);
     this.#tickCluster(this.#cluster, nowMs);
+  }
+
+  /** @param all whether to include idle groups, whose leaders only change by falling silent */
+  #publishLeaders(nowMs: number, all: boolean): void {
+    for (const { groups, active } of this.#lanes) {
+      for (const group of all ? groups : active) {
+        this.leaders.publish(
+          group.id,
+          this.hearsLeader(group, nowMs) ? group.core.leader : undefined,
+        );
+      }
+    }
   }
 
   #tickCluster(cluster: ClusterParts, nowMs: number): void {
@@ -589,7 +606,7 @@ export class Shard {
     if (this.#groups.values().some(({ core }) => core.halted === "lost_here")) {
       cluster.forNode?.({ task: "give_up_data" }).catch(() => {});
     }
-    if (!this.#isAlone()) this.#leaders.check(this.#groups.values().filter(isHere));
+    if (!this.#isAlone()) this.#leaderChanges.check(this.#groups.values().filter(isHere));
     const { fitness } = this;
     fitness.check(nowMs);
     balancer.setFitness(fitness);

@@ -1,5 +1,5 @@
+import { isUnavailable } from "../../group/mod.ts";
 import { describePlacement, setLeaving, setReplicas } from "../../node/placement/operate.ts";
-import { isUnavailable } from "../../node/routing/cluster.ts";
 import { MAINTENANCE, NODE_LIST, PLACEMENT_REPORT } from "../../protocol/admin/schemas/nodes.ts";
 import { ERRORS, type Maintenance, type NodeList, parseDecimal } from "../../protocol/mod.ts";
 import { integer } from "../../protocol/schema.ts";

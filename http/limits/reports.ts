@@ -1,6 +1,6 @@
+import { isUnavailable } from "../../group/mod.ts";
 import { type Clock, pause, type Random, type Timer } from "../../io/mod.ts";
 import { newId } from "../../node/formation/node_data.ts";
-import { isUnavailable } from "../../node/routing/cluster.ts";
 import type { GroupAccess, MaybePromise, Total, Use } from "../../shard/mod.ts";
 import type { Caller } from "./caller.ts";
 

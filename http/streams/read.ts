@@ -100,14 +100,20 @@ export function read(
 
 /** The first step. A reader only returns to it if its stream has changed in the meantime. */
 function planRead(reader: Reader): void {
-  const { context, exchange, key } = reader;
-  const reading = context.streams.read(firstRequestOf(reader));
+  const { context, exchange, key, params } = reader;
+  const { streams } = context, request = firstRequestOf(reader);
+  const reading = params.live === undefined ? streams.read(request) : streams.readLive(request);
   const wasImmediate = !(reading instanceof Promise);
   const beganMs = wasImmediate ? undefined : context.clock.monotonicMs();
   const use = (found: Found): void => {
     if (beganMs !== undefined && isFromStore(found)) context.pages.noteStoreRead(beganMs);
-    const plan = planIn(reader, found);
-    if (plan !== undefined) respondWithPlan(reader, plan, wasImmediate);
+    try {
+      const plan = planIn(reader, found);
+      if (plan !== undefined) respondWithPlan(reader, plan, wasImmediate);
+    } finally {
+      // A reader that waits has joined the feed by now.
+      found.feed?.cancel();
+    }
   };
   useInTurn(context, key, reading, use, (reason) => exchange.fail(reason));
 }

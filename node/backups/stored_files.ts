@@ -1,10 +1,9 @@
 import { Buffer } from "node:buffer";
-import type { Unavailable } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable } from "../../group/mod.ts";
 import type { BackupObjects } from "../../protocol/mod.ts";
 import { FETCH_BYTES_MAX, type GroupAccess } from "../../shard/mod.ts";
 import { statePartOf, tablePartOf } from "../../storage/backups/mod.ts";
 import { type ColdErrorKind, HEADER_BYTES, objectNameOf } from "../../storage/cold/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 
 /** Why a file can't be read. */
 export interface FileFailure {

@@ -1,8 +1,8 @@
-import type { Unavailable } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable } from "../../group/mod.ts";
 import { type CopyChanges, formatLogPosition, parseLogPosition } from "../../protocol/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { SUBSCRIPTIONS_CHANGE } from "../../stream/mod.ts";
-import { allGroups, isUnavailable } from "../routing/cluster.ts";
+import { allGroups } from "../routing/cluster.ts";
 
 /**
  * Asks all leaders for the changes since `cursor`, including all writes acknowledged so far.

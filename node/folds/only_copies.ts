@@ -1,8 +1,7 @@
-import type { Unavailable } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable } from "../../group/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import type { FoldSettings, StreamKey } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { findBucket } from "../streams/buckets.ts";
 
 /** How long the streams of a bucket are searched, in ms. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Unavailable } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable } from "../../group/mod.ts";
 import {
   duration,
   type PlacedNodeReport,
@@ -13,7 +13,7 @@ import {
 } from "../../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { askAll, isUnavailable } from "../routing/cluster.ts";
+import { askAll } from "../routing/cluster.ts";
 import type { Placements } from "./placements.ts";
 import { resizeGroups } from "./sizes.ts";
 import { hasReplicas, lastIdOf, type PlacedNode, type PlacementTable } from "./table.ts";

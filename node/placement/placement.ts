@@ -1,10 +1,11 @@
+import { isUnavailable } from "../../group/mod.ts";
 import type { Clock, Disk, LogLine } from "../../io/mod.ts";
 import type { PeerInfo, PeerPlane } from "../../peer/mod.ts";
 import type { GroupAccess, GroupFacts, Shard, ShardSetup } from "../../shard/mod.ts";
 import { nodeOf, storeIdOf } from "../../storage/member.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { isAnyHost } from "../config/mod.ts";
-import { askAll, isUnavailable } from "../routing/cluster.ts";
+import { askAll } from "../routing/cluster.ts";
 import type { CommonSettings } from "./common_settings.ts";
 import { firstTable, type NodeEntry, PlacementDriver } from "./driver.ts";
 import { handleJoin, readJoinRequest } from "./join.ts";

@@ -1,7 +1,6 @@
-import { type Unavailable, UNKNOWN } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import { type PlacementTable, planned, readTable } from "./table.ts";
 

@@ -5,9 +5,8 @@
  * @module
  */
 
-import { isSameSize, type Unavailable } from "../../group/mod.ts";
+import { isSameSize, isUnavailable, type Unavailable } from "../../group/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { hasReplicas, type PlacementTable } from "./table.ts";
 
 /**

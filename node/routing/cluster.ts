@@ -1,35 +1,44 @@
-import type {
-  CommandResult,
-  MaybePromise,
-  ReadRequest,
-  ReadResult,
-  Unavailable,
-  Watcher,
+import {
+  type CommandResult,
+  isUnavailable,
+  type MaybePromise,
+  NO_LEADER,
+  onlyWatches,
+  type ReadRequest,
+  type ReadResult,
+  type Unavailable,
+  type Watcher,
 } from "../../group/mod.ts";
-import { pause } from "../../io/mod.ts";
 import {
   type FieldsOf,
   type GroupAccess,
-  NO_NODE,
-  PEER_KINDS,
+  type Peers,
   type QuestionName,
   questionOf,
-  redirectNode,
+  type Replicas,
   type ResultOf,
 } from "../../shard/mod.ts";
-import { decodeQuestion, decodeSubmit, encodeResult } from "../../shard/rpc/call_codec.ts";
-import { encodeValue } from "../../shard/rpc/sent_values.ts";
-import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import type { Command, StreamKey } from "../../stream/mod.ts";
 import { AppendRetries } from "./append_retries.ts";
-import { Forwarder, type ForwarderOptions, REDIRECTS_MAX } from "./forwarder.ts";
 import { LargeBodies, type LargeBodiesOptions } from "./large_bodies.ts";
 import { RETRY_PAUSE_MS, RETRY_TIMEOUT_MS, withDeadline } from "./retry.ts";
+import { type Errand, Router, type RouterOptions } from "./router.ts";
+import { Submission, type SubmissionContext } from "./submission.ts";
 
-/** Longest pause between two attempts of a read. */
-const READ_RETRY_MS_MAX = 50;
+/** How a request that changes nothing is repeated. */
+type Patience<T> = Pick<Errand<T>, "repeats" | "timeoutMs" | "there">;
 
-const NO_LEADER: Unavailable = { unavailable: "no_leader" };
-const NOT_LEADER: Unavailable = { unavailable: "not_leader" };
+const OF_READS = { repeats: { minMs: RETRY_PAUSE_MS, maxMs: 50 } };
+/** Thousands of watches can be lost together. An election takes less than their timeout. */
+const OF_WATCHES = { repeats: { minMs: 25, maxMs: 800 }, timeoutMs: 3_000 };
+const OF_QUESTIONS = { minMs: RETRY_PAUSE_MS, maxMs: RETRY_PAUSE_MS };
+
+/** Options of {@linkcode Cluster}. */
+export interface ClusterOptions
+  extends RouterOptions, SubmissionContext, Pick<LargeBodiesOptions, "random" | "largeBytes"> {
+  readonly peers: Pick<Peers, "call" | "nodes" | "isAlone"> & Partial<Pick<Peers, "peer">>;
+  readonly replicas: Replicas;
+}
 
 /**
  * Access to every group of the cluster, wherever its leader is, so that any node can serve any
@@ -42,24 +51,24 @@ const NOT_LEADER: Unavailable = { unavailable: "not_leader" };
  */
 export class Cluster implements GroupAccess {
   readonly groupCount: number;
-  /** Access to this node's own replicas. Never forwards a request or waits for a leader. */
+  /** Access to this node's own replicas. Never forwards a command or waits for a leader. */
   readonly local: GroupAccess;
-  readonly #options: ForwarderOptions;
-  readonly #forwarder: Forwarder;
+  readonly #options: ClusterOptions;
+  readonly #router: Router;
   readonly #retries: AppendRetries;
-  #closed = false;
 
-  constructor(options: ForwarderOptions & Pick<LargeBodiesOptions, "random" | "largeBytes">) {
+  constructor(options: ClusterOptions) {
     this.groupCount = options.local.groupCount;
     this.local = options.local;
     this.#options = options;
-    const forwarder = this.#forwarder = new Forwarder(options);
+    const router = this.#router = new Router(options);
     const { clock, peers } = options;
     const ask: GroupAccess["ask"] = (...given) => this.ask(...given);
     const bodies = new LargeBodies({
       ...options,
       ask,
-      forward: (...given) => forwarder.propose(...given),
+      forward: (group, command, done, body) =>
+        router.send(new Submission(options, group, command, done, body)),
     });
     this.#retries = new AppendRetries({
       clock,
@@ -79,8 +88,11 @@ export class Cluster implements GroupAccess {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
-    return this.#askReplica(() => this.local.read(group, request));
+  read(group: number, request: ReadRequest, watcher?: Watcher): MaybePromise<ReadResult> {
+    const here = () => this.local.read(group, request, watcher);
+    if (watcher === undefined) return this.#ask(group, here, OF_READS);
+    // An attempt that may begin a watch is never abandoned, because nobody would end that watch.
+    return this.#ask(group, here, onlyWatches(request) ? OF_WATCHES : OF_READS, false);
   }
 
   ask<Q extends QuestionName>(
@@ -88,70 +100,25 @@ export class Cluster implements GroupAccess {
     question: Q,
     fields: FieldsOf<Q>,
   ): MaybePromise<ResultOf<Q> | Unavailable> {
-    if (this.#options.peers.isAlone) return this.local.ask(group, question, fields);
+    const { peers, replicas } = this.#options;
+    const here = () => this.local.ask(group, question, fields);
+    if (peers.isAlone) return here();
     const row = questionOf(question);
-    if (row?.sent === undefined || row.by !== undefined) {
-      return this.#askReplica(() => this.local.ask(group, question, fields));
-    }
-    const { clock, replicas } = this.#options;
-    const node = replicas.leaderNode(group, clock.monotonicMs());
-    if (node !== NO_NODE) return this.#askLeader(group, question, fields, node);
-    const result = this.local.ask(group, question, fields);
-    if (!(result instanceof Promise) && !isLeaderless(result)) return result;
-    return this.#askLeader(group, question, fields, result);
-  }
-
-  watch(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch?: boolean,
-  ): MaybePromise<StreamFacts | undefined> {
-    return this.local.watch(group, key, incarnation, watcher, touch);
+    if (row?.sent === undefined || row.by !== undefined) return this.#ask(group, here, OF_READS);
+    return this.#ask(group, here, {
+      repeats: OF_QUESTIONS,
+      there: (node, done, deadlineMs) =>
+        replicas.ask(node, group, question, fields, deadlineMs)
+          .then((result) => done(result ?? NO_LEADER)),
+    });
   }
 
   get continues(): boolean {
-    return !this.#closed;
+    return !this.#router.isClosed;
   }
 
   unwatch(group: number, key: StreamKey, watcher: Watcher): void {
     this.local.unwatch(group, key, watcher);
-  }
-
-  /**
-   * Handles a SUBMIT or QUESTION call of another node from this node's replicas. Never forwards it:
-   * the caller retries, and the result can name the leader.
-   *
-   * @param respond must use the bytes before it returns
-   */
-  handleCall(kind: number, bytes: Uint8Array, respond: (bytes: Uint8Array) => void): void {
-    try {
-      if (kind === PEER_KINDS.SUBMIT) {
-        const { group, command } = decodeSubmit(bytes, this.groupCount);
-        this.local.propose(group, command, (result) => respond(encodeResult(result)));
-      } else {
-        const { group, question, fields } = decodeQuestion(bytes, this.groupCount);
-        const refuse = () => respond(encodeValue(NOT_LEADER));
-        if (questionOf(question)?.by === "replica") {
-          Promise.resolve(this.local.ask(group, "here", { question, fields })).then(
-            (result) => result instanceof Uint8Array ? respond(result) : refuse(),
-            refuse,
-          );
-          return;
-        }
-        Promise.resolve(this.local.ask(group, question, fields)).then(
-          (result) => respond(encodeValue(result)),
-          refuse,
-        );
-      }
-    } catch (reason) {
-      this.#options.log(
-        `cannot answer a request of another node: ${(reason as Error).message}`,
-        "warn",
-      );
-      respond(encodeResult(NOT_LEADER));
-    }
   }
 
   async askNode<Q extends QuestionName>(
@@ -167,96 +134,46 @@ export class Cluster implements GroupAccess {
     return await withDeadline(clock, clock.monotonicMs() + RETRY_TIMEOUT_MS, asked) ?? NO_LEADER;
   }
 
-  /** Stops all retries. Waiting commands end with `stopping`. */
+  /** Stops all retries. Waiting commands end with `stopping`, and calls with their connections. */
   close(): void {
-    this.#closed = true;
     this.#retries.close();
-    this.#forwarder.close();
-  }
-
-  /** Asks this node's replica until it has a result or the request times out. */
-  #askReplica<T>(ask: () => MaybePromise<T | Unavailable>): MaybePromise<T | Unavailable> {
-    const result = ask();
-    if (!(result instanceof Promise) && !isLeaderless(result)) return result;
-    const deadlineMs = this.#options.clock.monotonicMs() + RETRY_TIMEOUT_MS;
-    if (!(result instanceof Promise)) return this.#retryReplica(ask, deadlineMs);
-    return result.then((value) =>
-      isLeaderless(value) ? this.#retryReplica(ask, deadlineMs) : value
-    );
-  }
-
-  async #retryReplica<T>(
-    ask: () => MaybePromise<T | Unavailable>,
-    deadlineMs: number,
-  ): Promise<T | Unavailable> {
-    const { clock } = this.#options;
-    let delayMs = RETRY_PAUSE_MS;
-    while (!this.#closed && clock.monotonicMs() < deadlineMs) {
-      await pause(clock, delayMs);
-      const result = await withDeadline(clock, deadlineMs, ask());
-      if (result !== undefined && !isLeaderless(result)) return result;
-      delayMs = Math.min(READ_RETRY_MS_MAX, delayMs + RETRY_PAUSE_MS);
-    }
-    return NO_LEADER;
+    this.#router.close();
   }
 
   /**
-   * Asks the presumed leader until one replies.
+   * Routes a request that may be repeated. Returns its result at once if it is known at once.
    *
-   * @param start the node to ask first, or the result of this node's replica
+   * @param mayAbandon whether repeated attempts end at the deadline. The first can take longer, as a
+   * read of cold data may.
    */
-  async #askLeader<Q extends QuestionName>(
+  #ask<T>(
     group: number,
-    question: Q,
-    fields: FieldsOf<Q>,
-    start: number | MaybePromise<ResultOf<Q> | Unavailable>,
-  ): Promise<ResultOf<Q> | Unavailable> {
-    const { clock, nodeId } = this.#options;
-    const deadlineMs = clock.monotonicMs() + RETRY_TIMEOUT_MS;
-    const there = (node: number) => this.#askNode(node, group, question, fields, deadlineMs);
-    let redirects = 0;
-    let result = typeof start === "number" ? await there(start) : await start;
-    while (isLeaderless(result) && !this.#closed && clock.monotonicMs() < deadlineMs) {
-      const node = redirectNode(result.leader);
-      if (node !== NO_NODE && node !== nodeId && redirects < REDIRECTS_MAX) {
-        redirects++;
-        result = await there(node);
-      } else {
-        redirects = 0;
-        await pause(clock, RETRY_PAUSE_MS);
-        const here = this.local.ask(group, question, fields);
-        result = await withDeadline(clock, deadlineMs, here) ?? NO_LEADER;
+    ask: () => MaybePromise<T | Unavailable>,
+    { repeats, timeoutMs, there }: Patience<T>,
+    mayAbandon: boolean = true,
+  ): MaybePromise<T | Unavailable> {
+    let outcome: T | Unavailable = NO_LEADER, isKnown = false;
+    let later: PromiseWithResolvers<T | Unavailable> | undefined = undefined;
+    const fail = (reason: unknown): void => later?.reject(reason);
+    const here: Errand<T>["here"] = (done, deadlineMs) => {
+      if (later === undefined) {
+        const result = ask();
+        return result instanceof Promise ? void result.then(done, fail) : done(result);
       }
-    }
-    return isLeaderless(result) ? NO_LEADER : result;
+      const asked = Promise.try(ask).then((result) => ({ result }));
+      Promise.resolve(mayAbandon ? withDeadline(this.#options.clock, deadlineMs, asked) : asked)
+        .then((found) => done(found === undefined ? NO_LEADER : found.result), fail);
+    };
+    const done = (result: T | Unavailable): void => {
+      outcome = result;
+      isKnown = true;
+      later?.resolve(result);
+    };
+    this.#router.send({ group, repeats, timeoutMs, here, there, done });
+    if (isKnown) return outcome;
+    later = Promise.withResolvers();
+    return later.promise;
   }
-
-  async #askNode<Q extends QuestionName>(
-    node: number,
-    group: number,
-    question: Q,
-    fields: FieldsOf<Q>,
-    deadlineMs: number,
-  ): Promise<ResultOf<Q> | Unavailable> {
-    const { clock, replicas } = this.#options;
-    const asked = replicas.ask(node, group, question, fields);
-    // A question changes nothing, so after a timeout it can be retried even if it did arrive.
-    const result = await withDeadline(clock, deadlineMs, asked) ?? NOT_LEADER;
-    const isStopping = isUnavailable(result) && result.unavailable === "stopping";
-    if (isStopping || isLeaderless(result)) replicas.forgetLeader(group, node);
-    else replicas.heardLeader(group, node, clock.monotonicMs());
-    return isStopping ? NOT_LEADER : result;
-  }
-}
-
-/** Whether the result is {@linkcode Unavailable}. */
-export function isUnavailable(result: unknown): result is Unavailable {
-  return typeof result === "object" && result !== null && "unavailable" in result;
-}
-
-function isLeaderless(result: unknown): result is Unavailable {
-  return isUnavailable(result) &&
-    (result.unavailable === "not_leader" || result.unavailable === "no_leader");
 }
 
 /** The ids of all groups. */
@@ -272,10 +189,5 @@ export async function askAll<Q extends QuestionName>(
 ): Promise<ResultOf<Q>[] | Unavailable> {
   const groups = allGroups(access);
   const results = await Promise.all(groups.map((group) => access.ask(group, question, fields)));
-  const found: ResultOf<Q>[] = [];
-  for (const result of results) {
-    if (isUnavailable(result)) return result;
-    found.push(result);
-  }
-  return found;
+  return results.find(isUnavailable) ?? results as ResultOf<Q>[];
 }

@@ -1,10 +1,7 @@
 import assert from "node:assert/strict";
-import type { CommandResult } from "../../group/mod.ts";
-import { PEER_KINDS } from "../../shard/mod.ts";
+import { type CommandResult, watchRequest } from "../../group/mod.ts";
 import { type GivenCluster, givenCluster } from "../../tests/fixtures/cluster.ts";
 import { appendOf } from "../../tests/fixtures/commands.ts";
-import { joined } from "../../tests/fixtures/bytes.ts";
-import { decodeResult, encodeSubmit } from "../../shard/rpc/call_codec.ts";
 import { RETRY_TIMEOUT_MS } from "./retry.ts";
 
 const READ = { key: "demo/a", from: "now", maxBytes: 0, touch: false } as const;
@@ -47,6 +44,50 @@ Deno.test("propose() goes to the node that leads, and knows it the next time", a
   await given.clock.run(1_000);
   propose(given, 1);
   assert.equal(given.node(1).groups.asked, asked + 1, "the hint is old");
+});
+
+Deno.test("propose() and ask() go straight to the published leader, however long ago", async () => {
+  const given = givenCluster();
+  const { cluster, groups } = given.node(1);
+  given.elect(2);
+  groups.leaders.publish(0, "2.store");
+  await given.clock.run(60_000);
+  const results = propose(given, 1);
+  assert.deepEqual(await given.clock.until(Promise.resolve(cluster.ask(0, "time", {}))), {
+    nowMs: 2,
+  });
+  assert.deepEqual([said(results), groups.asked, given.calls], ["appended", 0, ["1 2", "1 2"]]);
+});
+
+Deno.test("a refusal or a failed call overrides the published leader", async () => {
+  for (const fate of ["answered", "not_sent", "lost"] as const) {
+    const given = givenCluster();
+    given.elect(3);
+    given.node(1).groups.leaders.publish(0, "2.store");
+    given.fates.set(2, fate);
+    const first = propose(given, 1, "a");
+    await given.clock.run(30);
+    const second = propose(given, 1, "b");
+    await given.clock.run(30);
+    assert.deepEqual(
+      [said(first), said(second)],
+      [fate === "lost" ? "outcome_unknown" : "appended", "appended"],
+    );
+    assert.equal(given.calls.filter((call) => call === "1 2").length, 1, fate);
+  }
+});
+
+Deno.test("commands that a node has sent back go before those that arrived after them", async () => {
+  const given = givenCluster();
+  const { leaders } = given.node(1).groups;
+  leaders.publish(0, "2.store");
+  propose(given, 1, "a");
+  leaders.publish(0, undefined);
+  propose(given, 1, "b");
+  await given.clock.run(5);
+  given.elect(3);
+  await given.clock.run(50);
+  assert.deepEqual(given.log, ["3 demo/a", "3 demo/b"]);
 });
 
 Deno.test("propose() follows the leader when it moves, also to this node", async () => {
@@ -230,20 +271,17 @@ Deno.test("read() asks this node's replica until somebody leads", async () => {
   assert.deepEqual(given.calls, [], "reads are never forwarded");
 });
 
-Deno.test("handleCall() sends nothing on, and says who leads", () => {
+Deno.test("a read with a watcher waits for a leader, and a watch does so for three seconds", async () => {
   const given = givenCluster();
-  given.elect(3);
-  const results: CommandResult[] = [];
-  const bytes = joined(encodeSubmit(0, appendOf("demo/a", "x")));
-  const respond = (result: Uint8Array) => void results.push(decodeResult(result));
-  const { cluster } = given.node(2);
-  cluster.handleCall(PEER_KINDS.SUBMIT, bytes, respond);
-  assert.deepEqual(results, [{ unavailable: "not_leader", leader: "3.store" }]);
-  assert.deepEqual(given.calls, []);
-  cluster.handleCall(PEER_KINDS.SUBMIT, bytes.subarray(0, 9), respond);
-  cluster.handleCall(PEER_KINDS.QUESTION, bytes, respond);
-  assert.deepEqual(results.slice(1), Array(2).fill({ unavailable: "not_leader" }));
-  assert.equal(given.lines.length, 2);
+  const { cluster, groups } = given.node(1), { clock } = given;
+  const watch = () => Promise.resolve(cluster.read(0, watchRequest("demo/a", "i", true), () => {}));
+  assert.deepEqual(await clock.until(watch()), { unavailable: "no_leader" });
+  assert.equal(clock.monotonicMs(), 3_000);
+  assert.ok(groups.asked < 10, `thousands can wait together: ${groups.asked}`);
+  const watching = watch();
+  await clock.run(1_000);
+  given.elect(2);
+  assert.deepEqual(await clock.until(watching), { refused: "stream_not_found" });
 });
 
 Deno.test("close() ends all waiting", async () => {
@@ -258,10 +296,12 @@ Deno.test("close() ends all waiting", async () => {
   const surveying = Promise.resolve(cluster.ask(0, "time", {}));
   await given.clock.run(30);
   cluster.close();
-  assert.deepEqual([said(waiting), said(underWay)], ["stopping", "outcome_unknown"]);
+  assert.deepEqual([said(waiting), said(underWay)], ["stopping", "nothing"]);
   await given.clock.run(100);
   assert.deepEqual(await reading, { unavailable: "no_leader" });
   assert.deepEqual(await surveying, { unavailable: "no_leader" });
   assert.equal(said(propose(given, 1)), "stopping");
+  await given.clock.run(RETRY_TIMEOUT_MS);
+  assert.equal(said(underWay), "outcome_unknown", "it ends with its call");
   assert.equal(await given.clock.step(), false, "no timer is left");
 });

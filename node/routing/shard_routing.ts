@@ -53,11 +53,11 @@ export function connectShard(options: ShardRoutingOptions): ShardRouting {
   const { shard, zone, fanOut } = running;
   const { groupCount, journalCount, ownerCount } = setup;
   const { clock } = io;
-  const replicas = new Replicas({ groupCount, peers, clock, zone, nodesOf, log });
+  const replicas = new Replicas({ peers, clock, zone, nodesOf, log });
   const otherNodes = { ...io, peers, replicas, log };
   const ownerOf = (group: number): Mailbox | undefined =>
     mailboxes[shardOf(journalOf(group, journalCount), ownerCount)];
-  const local = new NodeGroups(running, ownerOf, otherNodes);
+  const local = new NodeGroups(running, ownerOf, log, otherNodes);
   // A shard receives first and sends last, so that a command, its turn and its result can share one
   // iteration of the event loop.
   let doorbell: Doorbell | undefined;
@@ -70,6 +70,7 @@ export function connectShard(options: ShardRoutingOptions): ShardRouting {
     ...otherNodes,
     nodeId: setup.cluster.self.nodeId,
     local,
+    leaders: shard.leaders,
     largeBytes: setup.largeBodyBytes,
   });
   const served = new ServedWatches(local, groupCount, clock, fanOut, log);

@@ -1,6 +1,6 @@
+import { isUnavailable } from "../../group/mod.ts";
 import { type Clock, LruCache } from "../../io/mod.ts";
 import { FREE_OVERHEAD_BYTES } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { withDeadline } from "../routing/retry.ts";
 import type { Listings } from "./listing.ts";
 import { type MaybePromise, TimeSlices } from "../../shard/mod.ts";

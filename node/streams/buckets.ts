@@ -1,4 +1,4 @@
-import { type CommandResult, type Unavailable, UNKNOWN } from "../../group/mod.ts";
+import { type CommandResult, isUnavailable, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import { type Clock, LruCache } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
@@ -11,7 +11,7 @@ import {
   type Retention,
   sliceOf,
 } from "../../stream/mod.ts";
-import { allGroups, isUnavailable } from "../routing/cluster.ts";
+import { allGroups } from "../routing/cluster.ts";
 import { retryWhile, submitToGroups, submitUntilKnown } from "../routing/retry.ts";
 import { SubscriptionChanges } from "../subscriptions/changes.ts";
 import { removeLeftovers, removeLeftoversOf, unlinkBucket } from "../subscriptions/leftovers.ts";

@@ -17,7 +17,8 @@ const NOT_FOUND = { refused: "stream_not_found" } as const;
 
 /** Sends a request to a group. */
 type Send<Result> = (group: number) => MaybePromise<Result>;
-type Followed<Result> = Exclude<Result, Moved> | typeof NOT_FOUND | Unavailable;
+/** The result of a read after any link was followed. */
+export type Followed<Result> = Exclude<Result, Moved> | typeof NOT_FOUND | Unavailable;
 
 /**
  * Takes requests from a path's home group to the group of the fork at that path. Only this class

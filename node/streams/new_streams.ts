@@ -1,6 +1,6 @@
 import { bucketWatch } from "../../group/mod.ts";
 import type { Clock, Timer } from "../../io/mod.ts";
-import { Audience, type FanOut, type Feed, type Feeds } from "../../shard/mod.ts";
+import { Audience, type FanOut, Feed, type Feeds } from "../../shard/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 
 /** A listener that is notified of new streams in a bucket. */
@@ -41,8 +41,11 @@ export class NewStreams {
     let readers = this.#buckets.get(bucket);
     if (readers === undefined) {
       const groups = Array.from({ length: this.#groupCount }, (_, group) => group);
-      // Each group needs its own feed. `Feeds` has one per incarnation, so pass the group id.
-      const feeds = groups.map((group) => this.#feeds.open(group, bucketWatch(bucket), `${group}`));
+      const feeds = groups.map(async (group) => {
+        // Each group needs its own feed, so its id takes the place of the incarnation.
+        const found = await this.#feeds.open(group, bucketWatch(bucket), `${group}`);
+        return found instanceof Feed ? found : undefined;
+      });
       const added = readers = new BucketReaders(
         Promise.all(feeds),
         this.#clock,

@@ -18,10 +18,10 @@ class WatchedAccess extends LossyAccess {
   /** As on a node of a cluster. */
   readonly continues = true;
 
-  override watch(...[group, key, incarnation, watcher]: Parameters<LossyAccess["watch"]>) {
-    if (group === this.leaderless) return undefined;
-    this.watchers.add(watcher);
-    return super.watch(group, key, incarnation, watcher);
+  override read(...[group, request, watcher]: Parameters<LossyAccess["read"]>) {
+    if (group === this.leaderless) return { unavailable: "no_leader" } as const;
+    if (watcher !== undefined) this.watchers.add(watcher);
+    return super.read(group, request, watcher);
   }
 
   override unwatch(...[group, key, watcher]: Parameters<LossyAccess["unwatch"]>): void {
@@ -112,9 +112,8 @@ Deno.test("readers are told to come again if names are missing in an event", asy
 Deno.test("readers are told to come again if a group is lost while they wait for another", async () => {
   const { clock, follow, lose, access } = await given();
   const late = Promise.withResolvers<void>();
-  const watch = access.watch.bind(access);
-  access.watch = (...args) =>
-    args[0] > 0 ? watch(...args) : late.promise.then(() => watch(...args));
+  const read = access.read.bind(access);
+  access.read = (...args) => args[0] > 0 ? read(...args) : late.promise.then(() => read(...args));
   clock.setTimer(5, lose);
   clock.setTimer(10, late.resolve);
   const { heard } = await follow("demo");

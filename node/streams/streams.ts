@@ -16,7 +16,8 @@ import { bucketOf } from "../../protocol/mod.ts";
 import {
   BusyStreams,
   type FanOut,
-  type Feed,
+  type FedResult,
+  Feed,
   Feeds,
   type GroupAccess,
   groupOf,
@@ -38,12 +39,16 @@ import {
 import type { RoutedAppend } from "../routing/append_retries.ts";
 import { retryWhile } from "../routing/retry.ts";
 import type { Buckets, MissingBucket } from "./buckets.ts";
-import { type ForkLinks, isMoved, isStreamMissing, type Moved } from "./fork_links.ts";
+import {
+  type Followed,
+  type ForkLinks,
+  isMoved,
+  isStreamMissing,
+  type Moved,
+  notMoved,
+} from "./fork_links.ts";
 import type { Forks } from "./forks.ts";
 import { NewStreams } from "./new_streams.ts";
-
-/** Maximum attempts to open a watch, which fails if the leader changes meanwhile. */
-const WATCH_TRIES_MAX = 3;
 
 /**
  * Streams by path. A request goes to the home group of its path, from where `fork_links.ts` takes it
@@ -55,7 +60,7 @@ export class Streams {
   readonly #buckets: Buckets;
   readonly #forks: Forks;
   readonly #links: ForkLinks;
-  readonly #feeds: Feeds;
+  readonly feeds: Feeds;
   readonly newStreams: NewStreams;
   readonly busy: BusyStreams;
 
@@ -65,9 +70,9 @@ export class Streams {
     this.#buckets = buckets;
     this.#forks = forks;
     this.#links = forks.links;
-    this.#feeds = new Feeds(access, fanOut);
-    this.newStreams = new NewStreams(this.#feeds, access.groupCount, clock, fanOut);
-    this.busy = new BusyStreams(clock, this.#feeds);
+    this.feeds = new Feeds(access, fanOut);
+    this.newStreams = new NewStreams(this.feeds, access.groupCount, clock, fanOut);
+    this.busy = new BusyStreams(clock, this.feeds);
   }
 
   /** Home group of a path. A fork at the path can be in another group. */
@@ -212,9 +217,15 @@ export class Streams {
 
   /** GET and HEAD. */
   read(request: ReadRequest): MaybePromise<Exclude<ReadResult, Moved>> {
-    const result = this.#access.read(this.homeOf(request.key), request);
-    if (result instanceof Promise) return result.then((value) => this.#followRead(value, request));
-    return this.#followRead(result, request);
+    return this.#read(request.key, (group) => this.#access.read(group, request));
+  }
+
+  /**
+   * The first read of a live reader. In the same visit to the stream's group, it may open the feed
+   * that {@linkcode Streams.watch} then finds. The caller must cancel the result's `feed` afterwards.
+   */
+  readLive(request: ReadRequest): MaybePromise<Exclude<FedResult, Moved>> {
+    return this.#read(request.key, (group) => this.feeds.read(group, request));
   }
 
   /** Begins a range read. The caller must end it. */
@@ -230,42 +241,9 @@ export class Streams {
    * replied in time. Its readers extend the stream's TTL, unless `touch` is false.
    */
   watch(key: StreamKey, incarnation: string, touch = true): MaybePromise<Feed | undefined> {
-    const feed = this.#feeds.open(this.homeOf(key), key, incarnation, touch);
-    return feed instanceof Promise || feed === undefined
-      ? this.#watch(key, incarnation, touch, feed)
-      : feed;
-  }
-
-  async #watch(
-    key: StreamKey,
-    incarnation: string,
-    touch: boolean,
-    first: MaybePromise<Feed | undefined>,
-  ): Promise<Feed | undefined> {
-    const home = this.homeOf(key);
-    let opening = first;
-    for (let tries = 1;; tries++) {
-      const feed = await opening ?? await this.#watchFork(key, incarnation, touch, home);
-      if (feed !== undefined || tries === WATCH_TRIES_MAX) return feed;
-      // The leader may have just changed. Opening a watch doesn't wait for the new leader, so wait
-      // for it with an empty read before trying again.
-      const request = { key, from: "now", maxBytes: 0, incarnation, touch: false } as const;
-      if (!("plan" in await this.read(request))) return undefined;
-      opening = this.#feeds.open(home, key, incarnation, touch);
-    }
-  }
-
-  /** Watches a fork that isn't stored in the home group of its path. */
-  async #watchFork(
-    key: StreamKey,
-    incarnation: string,
-    touch: boolean,
-    home: number,
-  ): Promise<Feed | undefined> {
-    const group = await this.#links.findGroup(key);
-    return typeof group === "number" && group !== home
-      ? await this.#feeds.open(group, key, incarnation, touch)
-      : undefined;
+    const open = (group: number) => this.feeds.open(group, key, incarnation, touch);
+    return this.feeds.find(key, incarnation, touch) ??
+      this.#links.read(key, open).then((found) => found instanceof Feed ? found : undefined);
   }
 
   async #createPlain(command: CreateStream): Promise<CommandResult> {
@@ -278,16 +256,14 @@ export class Streams {
     }, isReserved);
   }
 
-  #followRead(
-    result: ReadResult,
-    request: ReadRequest,
-  ): MaybePromise<Exclude<ReadResult, Moved>> {
-    if (!("ok" in result)) return result;
-    return this.#links.forwardRead(
-      request.key,
-      result,
-      (group) => this.#access.read(group, request),
-    );
+  #read<Result extends object>(
+    key: StreamKey,
+    send: (group: number) => MaybePromise<Result>,
+  ): MaybePromise<Followed<Result>> {
+    const follow = (result: Result): MaybePromise<Followed<Result>> =>
+      isMoved(result) ? this.#links.forwardRead(key, result, send) : notMoved(result);
+    const result = send(this.homeOf(key));
+    return result instanceof Promise ? result.then(follow) : follow(result);
   }
 }
 

@@ -1,52 +1,13 @@
 import assert from "node:assert/strict";
 import type { GroupAccess } from "../../shard/mod.ts";
-import type { StreamFacts } from "../../stream/mod.ts";
-import { factsOf } from "../../tests/fixtures/cluster.ts";
 import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 
-/** Groups of which one answers watches with these values. Every read has the same answer. */
-function given(watches: readonly (StreamFacts | undefined)[], read: unknown) {
-  const asked: string[] = [];
-  const results = [...watches];
-  const access = {
-    groupCount: 1,
-    watch() {
-      asked.push("watch");
-      return results.shift();
-    },
-    read() {
-      asked.push("read");
-      return read;
-    },
-    ask: () => ({ link: undefined }),
-  } as unknown as GroupAccess; // the parts that a watch uses
-  const clock = new SimClock();
-  const streams = streamsOf(access, clock);
-  return { asked, watch: () => clock.until(Promise.resolve(streams.watch("demo/a", "i"))) };
-}
-
-const FACTS = factsOf(3);
-const READ = { plan: { facts: FACTS, from: 3, next: 3, slices: [], upToDate: true } };
-
-Deno.test("watch() tries again when the leader went as it began, and a read finds the next one", async () => {
-  const { asked, watch } = given([undefined, FACTS], READ);
-  assert.equal((await watch())?.position, 3);
-  assert.equal(asked.filter((what) => what === "watch").length, 2);
-});
-
-Deno.test("watch() gives up when nobody leads, and when the incarnation is over", async () => {
-  for (const read of [{ unavailable: "no_leader" }, { refused: "stream_not_found" }]) {
-    const { asked, watch } = given([undefined, FACTS], read);
-    assert.equal(await watch(), undefined);
-    assert.equal(asked.filter((what) => what === "watch").length, 1);
+Deno.test("watch() finds no feed when nobody leads, and when the incarnation is over", async () => {
+  for (const result of [{ unavailable: "no_leader" }, { refused: "stream_not_found" }]) {
+    const access = { groupCount: 1, read: () => result } as unknown as GroupAccess; // all it uses
+    assert.equal(await streamsOf(access, new SimClock()).watch("demo/a", "i"), undefined);
   }
-});
-
-Deno.test("watch() does not try for ever", async () => {
-  const { asked, watch } = given([], READ);
-  assert.equal(await watch(), undefined);
-  assert.equal(asked.filter((what) => what === "watch").length, 3);
 });
 
 Deno.test("create() never says of a bucket that it was to make that it is missing", async () => {

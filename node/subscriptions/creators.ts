@@ -5,9 +5,10 @@
  * @module
  */
 
+import { isUnavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
-import { allGroups, isUnavailable } from "../routing/cluster.ts";
+import { allGroups } from "../routing/cluster.ts";
 import { withDeadline } from "../routing/retry.ts";
 
 /** How long groups can take to count subscriptions. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { CommandResult, Unavailable } from "../../group/mod.ts";
+import { type CommandResult, isUnavailable, type Unavailable } from "../../group/mod.ts";
 import {
   isDelivered,
   type WebhookClient,
@@ -20,7 +20,6 @@ import {
   type SubscriptionView,
 } from "../../stream/mod.ts";
 import { pathIn, sliceOf } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import type { Streams } from "../streams/streams.ts";
 import type { KeyStore } from "./key_store.ts";
 import { leaseOf } from "./leases.ts";

@@ -11,9 +11,9 @@
  * @module
  */
 
+import { isUnavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 
 /** Minimum time between two polls of the groups for their folders. */
 const POLL_MS = 100;

@@ -1,7 +1,6 @@
-import { type Unavailable, UNKNOWN, unknownAsNoLeader } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable, UNKNOWN, unknownAsNoLeader } from "../../group/mod.ts";
 import type { Clock, Random } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import { createSigningKey, KeyRing, replaceSigningKey, type SigningKey } from "./keys.ts";
 

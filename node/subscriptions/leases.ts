@@ -1,8 +1,13 @@
-import { type CommandResult, isUnknown, type Unavailable, UNKNOWN } from "../../group/mod.ts";
+import {
+  type CommandResult,
+  isUnavailable,
+  isUnknown,
+  type Unavailable,
+  UNKNOWN,
+} from "../../group/mod.ts";
 import { type Clock, LruCache } from "../../io/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
 import type { LastLease, OfferedStream, StreamReturn, SubscriptionView } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import { refusalOf, type SubscriptionRefusal } from "./changes.ts";
 import { FolderTurns } from "./folder_turns.ts";

@@ -5,12 +5,12 @@
  * @module
  */
 
-import type { Unavailable } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
 import type { BucketView, Leftover } from "../../stream/mod.ts";
-import { askAll, isUnavailable } from "../routing/cluster.ts";
+import { askAll } from "../routing/cluster.ts";
 import { submitToGroups } from "../routing/retry.ts";
 import type { SubscriptionChanges } from "./changes.ts";
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { joinSlices, type Unavailable } from "../../group/mod.ts";
+import { isUnavailable, joinSlices, type Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import {
   bucketOf,
@@ -21,7 +21,6 @@ import {
   type LetterState,
   offsetAt,
 } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { retryWhile } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
 import { type LetterRange, readTimes } from "./letter_times.ts";

@@ -4,11 +4,10 @@
  * @module
  */
 
-import type { Group } from "../../group/mod.ts";
+import { type Group, isUnavailable } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { bucketOf, type LostMessages } from "../../protocol/mod.ts";
 import { type CursorSet, type Loss, pathIn, type SubscriptionView } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import type { DeadLettersOptions } from "./dead_letters.ts";
 
 /** Pause between two reports of lost messages from a group to a subscription's home group. */

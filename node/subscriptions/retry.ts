@@ -4,10 +4,9 @@
  * @module
  */
 
-import { UNKNOWN } from "../../group/mod.ts";
+import { isUnavailable, UNKNOWN } from "../../group/mod.ts";
 import { type EventsRetried, formatOffset } from "../../protocol/mod.ts";
 import { CHANGED_STATES, type LetterAction } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import {
   askGroups,

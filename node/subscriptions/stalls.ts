@@ -12,11 +12,10 @@
  * @module
  */
 
-import type { Unavailable } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable } from "../../group/mod.ts";
 import { isDelivered, type WebhookResult } from "../../io/egress/mod.ts";
 import { type Clock, LruCache, pause } from "../../io/mod.ts";
 import type { StreamKey, StreamReturn, Subscription, SubscriptionView } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { type Delivery, PROBLEM_LENGTH_MAX, problemOf } from "./delivery.ts";
 import { leaseOf } from "./leases.ts";
 import type { Subscriptions, Work } from "./subscriptions.ts";

@@ -1,4 +1,4 @@
-import { type Unavailable, UNKNOWN } from "../../group/mod.ts";
+import { isUnavailable, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock, Random } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
@@ -9,7 +9,7 @@ import {
   type SubscriptionView,
 } from "../../stream/mod.ts";
 import { newId } from "../formation/node_data.ts";
-import { allGroups, askAll, isUnavailable } from "../routing/cluster.ts";
+import { allGroups, askAll } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
 import {

@@ -1,4 +1,9 @@
-import type { CommandResult, Group, Unavailable } from "../../group/mod.ts";
+import {
+  type CommandResult,
+  type Group,
+  isUnavailable,
+  type Unavailable,
+} from "../../group/mod.ts";
 import { isDelivered, type WebhookResult } from "../../io/egress/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import { isGatewayFailure } from "../../protocol/mod.ts";
@@ -12,7 +17,6 @@ import {
   type SubscriptionView,
   viewOf,
 } from "../../stream/mod.ts";
-import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import {
   type Delivery,

@@ -1,7 +1,7 @@
 import type { Clock } from "../../io/mod.ts";
 import type { BusyStreamStatus } from "../../protocol/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
-import type { Feeds } from "../feed.ts";
+import type { Feeds } from "../feeds.ts";
 import { largestKeysOf, Rates } from "./rates.ts";
 
 /** Finds the streams with the most appends, bytes and live readers. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { BusyStreams } from "./busy_streams.ts";
-import type { Feeds } from "../feed.ts";
+import type { Feeds } from "../feeds.ts";
 
 /** Only the part that is used here. */
 const feeds = { readers: () => new Map([["demo/read", 3]]) } as unknown as Feeds;

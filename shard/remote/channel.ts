@@ -1,5 +1,5 @@
-import type { LiveEvent } from "../../group/mod.ts";
-import type { Clock, Timer } from "../../io/mod.ts";
+import type { LiveEvent, Watcher } from "../../group/mod.ts";
+import type { Clock, LogLine, Timer } from "../../io/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
 import { PEER_KINDS, type Peers } from "../rpc/peers.ts";
 import { decodeValue, encodeValue } from "../rpc/sent_values.ts";
@@ -12,12 +12,15 @@ const SILENT_MS_MAX = 1_000;
  */
 const LATE_MS = 100;
 
-/** Callbacks for the events of one watch. */
-export interface WatchListener {
-  onEvent(event: LiveEvent): void;
-  /** Called when the watch breaks, so that later events may be missing. */
-  onBroken(): void;
-}
+/** Tells a watcher that later events may be missing. */
+export const LOST: LiveEvent = {
+  from: 0,
+  to: 0,
+  slices: [],
+  closed: false,
+  ended: true,
+  lost: true,
+};
 
 /** Options of a {@linkcode Channel}. */
 export interface ChannelOptions {
@@ -29,15 +32,13 @@ export interface ChannelOptions {
   readonly clock: Clock;
   /** Called when the channel ends, because it has failed or has no watches left. */
   readonly onEnd: () => void;
-  /** Called when a reply can't be decoded. */
-  readonly onMalformed: (reason: unknown) => void;
+  readonly log: LogLine;
 }
 
 /** All watches of this thread on the replicas of one node; see `watch_codec.ts`. */
 export class Channel {
-  readonly node: number;
   readonly #options: ChannelOptions;
-  readonly #followers = new Map<number, WatchListener>();
+  readonly #followers = new Map<number, Watcher>();
   /** Resolvers of pending WATCH calls, so that `end()` can cancel them. */
   readonly #beginning = new Set<(result: undefined) => void>();
   #stoppedWatchIds: number[] = [];
@@ -48,15 +49,9 @@ export class Channel {
   #ended = false;
 
   constructor(options: ChannelOptions) {
-    this.node = options.node;
     this.#options = options;
     this.#heardMs = this.#checkedMs = options.clock.monotonicMs();
     this.#setTimer();
-  }
-
-  /** Whether the channel has ended and can't be used any more. */
-  get ended(): boolean {
-    return this.#ended;
   }
 
   /**
@@ -65,7 +60,7 @@ export class Channel {
    */
   async watch(
     stream: Omit<WatchCall, "channel" | "watch">,
-    follower: WatchListener,
+    follower: Watcher,
   ): Promise<{ readonly watch: number; readonly facts: StreamFacts } | undefined> {
     const watch = this.#nextWatch++;
     this.#followers.set(watch, follower);
@@ -98,7 +93,7 @@ export class Channel {
     this.#followers.clear();
     this.#options.onEnd();
     for (const giveUp of this.#beginning) giveUp(undefined);
-    for (const follower of followers) follower.onBroken();
+    for (const follower of followers) follower(LOST);
   }
 
   /** Long-polls for events until the channel ends. */
@@ -114,7 +109,7 @@ export class Channel {
       for (const { watch, bytes, ...event } of result.events) {
         const follower = this.#followers.get(watch);
         if (event.ended) this.#followers.delete(watch);
-        follower?.onEvent({ ...event, slices: bytes && [sliceOf(bytes)] });
+        follower?.({ ...event, slices: bytes && [sliceOf(bytes)] });
       }
     }
   }
@@ -130,7 +125,8 @@ export class Channel {
     try {
       return decodeValue(field, reply, "answer");
     } catch (reason) {
-      this.#options.onMalformed(reason);
+      const { log, node } = this.#options;
+      log(`cannot read the response of node ${node}: ${(reason as Error).message}`, "warn");
     }
   }
 
@@ -140,7 +136,9 @@ export class Channel {
       const wasSuspended = nowMs - this.#checkedMs > KEEP_ALIVE_MS + LATE_MS;
       this.#checkedMs = nowMs;
       const isSilent = nowMs - this.#heardMs > SILENT_MS_MAX;
-      if ((isSilent && !wasSuspended) || this.#followers.size === 0) this.end();
+      // Until the other node hears that a watch has stopped, it extends the stream's TTL.
+      const isIdle = this.#followers.size === 0 && this.#stoppedWatchIds.length === 0;
+      if ((isSilent && !wasSuspended) || isIdle) this.end();
       else this.#setTimer();
     });
   }

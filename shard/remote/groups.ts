@@ -1,14 +1,16 @@
 import {
   fitsRoom,
+  isLeaderless,
+  isUnavailable,
+  NO_LEADER,
   type RangeReadBroken,
   type ReadRequest,
   type ReadResult,
   sourceOfNode,
   type Unavailable,
-  type Watcher,
 } from "../../group/mod.ts";
 import type { Clock, LogLine, Random } from "../../io/mod.ts";
-import { isSmallObject, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
+import { isSmallObject } from "../../stream/mod.ts";
 import type { StretchReads } from "../cold/stretch_reads.ts";
 import type { ColdReads } from "../cold/reads.ts";
 import type { Peers } from "../rpc/peers.ts";
@@ -17,10 +19,8 @@ import { readNameOf, SharedReads } from "../rpc/shared_reads.ts";
 import { Semaphore } from "../semaphore.ts";
 import { SENT_BYTES_MAX } from "../streams/read_questions.ts";
 import { Replicas } from "./replicas.ts";
-import { type OwnReplicas, RemoteWatches } from "./watches.ts";
+import { RemoteWatches } from "./watches.ts";
 
-/** Maximum number of nodes to try for one request, in case replicas have just moved. */
-const NODES_MAX = 3;
 /**
  * Maximum bytes of reads in flight from one node. A connection ends if it has to queue more than
  * `BULK_QUEUED_BYTES_MAX`.
@@ -44,7 +44,6 @@ const SESSION_MIN = 2 ** 40;
  */
 const SESSION_MS_MAX = 120_000;
 
-const NO_LEADER: Unavailable = { unavailable: "no_leader" };
 const OVERLOADED: Unavailable = { unavailable: "overloaded" };
 /**
  * Without a reply, the other node may have moved on to the stretch after the lost one. Callers repeat
@@ -56,7 +55,6 @@ const STRETCH_LOST: RangeReadBroken = { broken: "the node that has the messages 
 export interface RemoteGroupsOptions {
   readonly replicas: Replicas;
   readonly peers: Pick<Peers, "call">;
-  readonly own: OwnReplicas;
   /** Returns the readers for a shared store; undefined if there is none, or it fails here. */
   readonly objects?: (() => ObjectReads | undefined) | undefined;
   readonly clock: Clock;
@@ -84,7 +82,7 @@ interface RemoteRangeRead {
 export class RemoteGroups {
   readonly replicas: Replicas;
   readonly #options: RemoteGroupsOptions;
-  readonly #watches: RemoteWatches;
+  readonly watches: RemoteWatches;
   readonly #reads = new SharedReads();
   readonly #readLimits = new Map<number, Semaphore>();
   readonly #sessions = new Map<number, RemoteRangeRead>();
@@ -94,7 +92,7 @@ export class RemoteGroups {
   constructor(options: RemoteGroupsOptions) {
     this.replicas = options.replicas;
     this.#options = options;
-    this.#watches = new RemoteWatches({
+    this.watches = new RemoteWatches({
       ...options,
       read: (group, request) => this.read(group, request),
     });
@@ -125,22 +123,6 @@ export class RemoteGroups {
     return await this.#ask(group, (node) => this.replicas.ask(node, group, question, fields));
   }
 
-  /** Starts to watch a stream on another node; undefined if that incarnation doesn't exist. */
-  watch(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch?: boolean,
-  ): Promise<StreamFacts | undefined> {
-    return this.#watches.watch(group, key, incarnation, watcher, touch);
-  }
-
-  /** Stops watching. Returns whether there was such a watch. */
-  unwatch(watcher: Watcher): boolean {
-    return this.#watches.unwatch(watcher);
-  }
-
   /** Whether a question's fields refer to a range read that runs on another node. */
   hasSession(fields: unknown): boolean {
     return ((fields as { readonly session?: number }).session ?? 0) >= SESSION_MIN;
@@ -149,7 +131,7 @@ export class RemoteGroups {
   /** Ends everything in progress. */
   close(): void {
     this.#closing.abort();
-    this.#watches.close();
+    this.watches.close();
   }
 
   /** Reads an object from a shared store if possible. Only a replica knows where a small one is. */
@@ -206,19 +188,19 @@ export class RemoteGroups {
     return result !== undefined && "plan" in result ? { plan: { ...result.plan, source } } : result;
   }
 
-  /** Asks a replica. If that node has none any more, asks another one. */
+  /** Asks a replica. If its node has none any more, the caller's next attempt finds another one. */
   async #ask<T>(
     group: number,
     askNode: (node: number) => Promise<T | undefined>,
   ): Promise<T | Unavailable> {
-    for (let tries = 0; tries < NODES_MAX; tries++) {
-      const place = await this.replicas.find(group);
-      if (place === undefined || this.#closing.signal.aborted) return NO_LEADER;
-      const { node } = place;
-      const result = await askNode(node);
-      if (result !== undefined && !isElsewhere(result)) return this.#adopt(node, result);
-      this.replicas.forget(group, node);
+    const { node } = await this.replicas.find(group) ?? {};
+    if (node === undefined || this.#closing.signal.aborted) return NO_LEADER;
+    const result = await askNode(node);
+    const isStopping = isUnavailable(result) && result.unavailable === "stopping";
+    if (result !== undefined && !isStopping && !isLeaderless(result)) {
+      return this.#adopt(node, result);
     }
+    this.replicas.forget(group, node);
     return NO_LEADER;
   }
 
@@ -295,11 +277,4 @@ export class RemoteGroups {
       STRETCH_LOST;
     return "plan" in planned ? await objects.stretches.complete(group, planned) : planned;
   }
-}
-
-/** Whether the result is an error that another replica might not return. */
-function isElsewhere(result: unknown): boolean {
-  if (typeof result !== "object" || result === null || !("unavailable" in result)) return false;
-  const { unavailable } = result;
-  return unavailable === "not_leader" || unavailable === "no_leader" || unavailable === "stopping";
 }

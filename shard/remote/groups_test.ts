@@ -47,9 +47,8 @@ function given(...lost: [answer?: object]) {
   const log = (line: string) => assert.fail(line);
   const nodesOf = () => undefined;
   const groups = new RemoteGroups({
-    replicas: new Replicas({ groupCount: 4, peers, clock, zone: "", nodesOf, log }),
+    replicas: new Replicas({ peers, clock, zone: "", nodesOf, log }),
     peers,
-    own: { watchHere: () => undefined, unwatch: () => {} },
     clock,
     random: new SimRandom(1),
     log,
@@ -84,9 +83,10 @@ Deno.test("a node is only asked for plans if it is busy, or the caller has no ro
   assert.deepEqual(omitted, [true, false, true]);
 });
 
-Deno.test("another node is asked if one has no replica any more, or doesn't answer", async () => {
+Deno.test("the next attempt asks another node if one has no replica any more, or doesn't answer", async () => {
   for (const result of [undefined, { unavailable: "not_leader" }, { unavailable: "stopping" }]) {
     const { clock, asked, read } = given(result);
+    assert.deepEqual(await clock.until(read({ maxBytes: 1 })), { unavailable: "no_leader" });
     assert.deepEqual(await clock.until(read({ maxBytes: 1 })), NOT_FOUND);
     assert.deepEqual(asked, [2, 3]);
   }

@@ -14,7 +14,6 @@ function given(facts: Readonly<Record<number, ReplicaFacts | undefined>>, zone =
   const nodes = Object.keys(facts).map(Number);
   const state = { facts: { ...facts }, planned: undefined as number[] | undefined };
   const replicas = new Replicas({
-    groupCount: GROUP + 1,
     peers: {
       nodes,
       peer: () => ({}) as PeerInfo, // no part is used

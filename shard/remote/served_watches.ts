@@ -1,4 +1,10 @@
-import { EVENT_BYTES_MAX, type LiveEvent, NEW_BYTES_MAX, type Watcher } from "../../group/mod.ts";
+import {
+  EVENT_BYTES_MAX,
+  type LiveEvent,
+  NEW_BYTES_MAX,
+  type Watcher,
+  watchRequest,
+} from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import {
@@ -9,6 +15,8 @@ import {
   type StreamKey,
 } from "../../stream/mod.ts";
 import type { FanOut } from "../fan_out/fan_out.ts";
+import type { GroupAccess } from "../group_access.ts";
+import type { Respond } from "../rpc/mailbox.ts";
 import { PEER_KINDS } from "../rpc/peers.ts";
 import { decodeValue, encodeValue, MalformedCall } from "../rpc/sent_values.ts";
 import {
@@ -22,7 +30,6 @@ import {
   type WatchEvent,
   type WatchReply,
 } from "./watch_codec.ts";
-import type { OwnReplicas } from "./watches.ts";
 
 /**
  * A channel (the watches of one thread of another node) is closed if it hasn't polled for events
@@ -34,8 +41,7 @@ const CHANNELS_MAX = 4_096;
 /** Maximum number of pending FOLLOW calls per channel. */
 const FOLLOWS_MAX = 64;
 
-/** Sends the reply to a call. It must use the bytes before it returns. */
-type Respond = (bytes: Uint8Array) => void;
+type OwnReplicas = Pick<GroupAccess, "read" | "unwatch">;
 
 /** Streams of this node's replicas that other nodes watch; see `watch_codec.ts`. */
 export class ServedWatches {
@@ -179,7 +185,9 @@ class ServedChannel {
     if (this.#watches.size >= WATCHES_MAX || this.#watches.has(watch)) return undefined;
     const watcher = (event: LiveEvent) => this.#add(watch, event);
     this.#watches.set(watch, { group, key, watcher });
-    const facts = await this.#replicas.watchHere(group, key, incarnation, watcher, touch);
+    const request = { ...watchRequest(key, incarnation, touch), isHere: true };
+    const result = await this.#replicas.read(group, request, watcher);
+    const facts = "plan" in result ? result.plan.facts : undefined;
     if (facts === undefined) this.#watches.delete(watch);
     // The watch may have been stopped while it was starting.
     else if (!this.#watches.has(watch)) this.#replicas.unwatch(group, key, watcher);

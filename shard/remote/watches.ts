@@ -1,67 +1,56 @@
 import {
   isBucketWatch,
-  type MaybePromise,
+  type LiveEvent,
+  NO_LEADER,
   type ReadRequest,
   type ReadResult,
+  type Unavailable,
+  watchedFrom,
   type Watcher,
+  type WatchRequest,
 } from "../../group/mod.ts";
-import { backoffMs, type Clock, type LogLine, pause, type Random } from "../../io/mod.ts";
-import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
+import type { Clock, LogLine, Random } from "../../io/mod.ts";
+import type { StreamFacts } from "../../stream/mod.ts";
 import type { Peers } from "../rpc/peers.ts";
 import { Semaphore } from "../semaphore.ts";
-import { Channel } from "./channel.ts";
+import { Channel, LOST } from "./channel.ts";
 import type { Replicas } from "./replicas.ts";
-import { WatchedStream } from "./watched_stream.ts";
 
-/** How long readers wait for a replica that can serve the watch. An election takes less. */
-const BEGIN_MS_MAX = 3_000;
-/** Pause before the second attempt. Each further one is twice as long. */
-const PAUSE_MS = 25;
-/** How long a stream is watched after the last reader has left. */
-const LINGER_MS = 1_000;
 /** Maximum number of watches being started at once. Thousands can fail over together. */
 const BEGINS_MAX = 1_000;
-
-/** Access to this node's own replicas. These methods never forward a request to another node. */
-export interface OwnReplicas {
-  /**
-   * Starts to watch a stream; undefined if that incarnation doesn't exist, or no local replica can
-   * serve the watch.
-   */
-  watchHere(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch?: boolean,
-  ): MaybePromise<StreamFacts | undefined>;
-  /** Stops watching. */
-  unwatch(group: number, key: StreamKey, watcher: Watcher): void;
-}
+/** Unlike `no_leader`, this isn't retried. So the live reads end, and clients try another node. */
+const CUT_OFF: Unavailable = { unavailable: "stopping" };
 
 /** Options of {@linkcode RemoteWatches}. */
 export interface RemoteWatchesOptions {
   readonly peers: Pick<Peers, "call">;
   readonly replicas: Pick<Replicas, "find" | "forget" | "isAlone">;
-  readonly own: OwnReplicas;
   readonly clock: Clock;
   readonly random: Random;
-  /** Reads a stream of a group, wherever a replica is. */
+  /** Reads a stream from a replica on another node. */
   readonly read: (group: number, request: ReadRequest) => Promise<ReadResult>;
   readonly log: LogLine;
 }
 
+/** A watch on another node, and the feeds of this node's shards that share it. */
+interface SharedWatch {
+  readonly name: string;
+  readonly watchers: Set<Watcher>;
+  /** Resolves with the stream's facts when the watch began, or with the reason why it didn't. */
+  opening?: Promise<StreamFacts | ReadResult>;
+  /** Where the latest event has ended. */
+  end?: Pick<StreamFacts, "tail" | "closed">;
+  stop?: () => void;
+}
+
 /**
- * Live reads of streams without a replica on this node. Each stream is watched once, on one other
- * node, however many readers it has here.
- *
- * If that node or its replica becomes unavailable, the watch fails over to another replica. Readers
- * only notice this if there are new messages, which they then read themselves.
+ * Watches of streams without a replica on this node. Each stream is watched once, on one other
+ * node, however many shards have readers of it. If that watch is lost, each feed resumes its own.
  */
 export class RemoteWatches {
   readonly #options: RemoteWatchesOptions;
-  readonly #streams = new Map<string, WatchedStream>();
-  readonly #streamOf = new WeakMap<Watcher, WatchedStream>();
+  readonly #watches = new Map<string, SharedWatch>();
+  readonly #watchOf = new WeakMap<Watcher, SharedWatch>();
   readonly #channels = new Map<number, Channel>();
   readonly #begins = new Semaphore(BEGINS_MAX, Infinity);
   readonly #closing = new AbortController();
@@ -70,36 +59,31 @@ export class RemoteWatches {
     this.#options = options;
   }
 
-  /** Starts to watch a stream on another node. Waits for a replica that can serve the watch. */
-  async watch(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch = true,
-  ): Promise<StreamFacts | undefined> {
-    const stream = this.#streams.get(nameOf(key, incarnation, touch)) ??
-      this.#open(group, key, incarnation, touch);
-    await stream.opening;
-    const { facts } = stream;
-    if (facts === undefined || stream.isOver) return undefined;
-    this.#streamOf.set(watcher, stream);
-    stream.watchers.add(watcher);
-    return facts;
+  /** Makes one attempt to watch a stream on another node. */
+  async watch(group: number, request: WatchRequest, watcher: Watcher): Promise<ReadResult> {
+    const name = `${group} ${request.incarnation} ${request.touch} ${request.key}`;
+    const watch = this.#watches.getOrInsertComputed(name, () => ({ name, watchers: new Set() }));
+    watch.opening ??= this.#begins.run(
+      this.#closing.signal,
+      () => this.#begin(group, request, watch),
+    )
+      .catch(() => CUT_OFF);
+    const begun = await watch.opening;
+    if (!("tail" in begun) || this.#watches.get(name) !== watch) {
+      this.#end(watch);
+      return "tail" in begun ? NO_LEADER : begun;
+    }
+    watch.end ??= { tail: begun.tail, closed: begun.closed };
+    this.#watchOf.set(watcher, watch);
+    watch.watchers.add(watcher);
+    return watchedFrom({ ...begun, ...watch.end });
   }
 
   /** Stops watching. Returns whether there was such a watch. */
   unwatch(watcher: Watcher): boolean {
-    const stream = this.#streamOf.get(watcher);
-    if (stream === undefined) return false;
-    this.#streamOf.delete(watcher);
-    stream.watchers.delete(watcher);
-    // Keep the watch for a moment, because the next long-poll request usually comes soon.
-    if (stream.watchers.size === 0) {
-      this.#options.clock.setTimer(LINGER_MS, () => {
-        if (stream.watchers.size === 0) stream.end();
-      });
-    }
+    const watch = this.#watchOf.get(watcher);
+    if (watch?.watchers.delete(watcher) !== true) return false;
+    if (watch.watchers.size === 0) this.#end(watch);
     return true;
   }
 
@@ -107,90 +91,51 @@ export class RemoteWatches {
   close(): void {
     this.#closing.abort();
     for (const channel of [...this.#channels.values()]) channel.end();
-    for (const stream of [...this.#streams.values()]) stream.end();
   }
 
-  #open(group: number, key: StreamKey, incarnation: string, touch: boolean): WatchedStream {
-    const name = nameOf(key, incarnation, touch);
-    const stream: WatchedStream = new WatchedStream(group, key, incarnation, touch, {
-      onLost: () => {
-        if (stream.watchers.size === 0 || isBucketWatch(key)) stream.end();
-        else void this.#begin(stream);
-      },
-      onEnd: () => this.#streams.delete(name),
+  async #begin(
+    group: number,
+    request: WatchRequest,
+    watch: SharedWatch,
+  ): Promise<StreamFacts | ReadResult> {
+    const { replicas, read } = this.#options, { key, incarnation, touch } = request;
+    const { node } = await replicas.find(group) ?? {};
+    if (this.#closing.signal.aborted) return CUT_OFF;
+    if (node === undefined) return replicas.isAlone ? CUT_OFF : NO_LEADER;
+    const channel = this.#channelTo(node);
+    const begun = await channel.watch({ group, key, incarnation, touch }, (event) => {
+      if (event.lost) replicas.forget(group, node);
+      this.#tell(watch, event);
     });
-    this.#streams.set(name, stream);
-    stream.opening = this.#begin(stream);
-    return stream;
-  }
-
-  /**
-   * Starts a watch on any replica that can serve it. If that takes too long, or no other node
-   * replies, ends the live reads, so that clients try another node.
-   */
-  async #begin(stream: WatchedStream): Promise<void> {
-    const { clock, read, replicas } = this.#options;
-    const { group, key, incarnation } = stream;
-    const { signal } = this.#closing;
-    const untilMs = clock.monotonicMs() + BEGIN_MS_MAX;
-    const request = { key, from: "now", maxBytes: 0, incarnation, touch: false } as const;
-    for (let tries = 1; !signal.aborted && clock.monotonicMs() < untilMs; tries++) {
-      const begun = await this.#begins.run(signal, () => this.#tryBegin(stream)).catch(() => false);
-      if (begun || stream.isOver) return;
-      if (replicas.isAlone) break;
-      // Find out with a read whether the stream has ended, or no replica is available.
-      const found = await read(group, request);
-      if ("refused" in found || "ok" in found) return stream.end({ lost: false });
-      await pause(clock, backoffMs({ minMs: PAUSE_MS, maxMs: BEGIN_MS_MAX }, tries), signal);
-    }
-    stream.end({ lost: true });
-  }
-
-  /** Tries to start the watch, first locally and then on another node. Returns whether it did. */
-  async #tryBegin(stream: WatchedStream): Promise<boolean> {
-    const { replicas, own } = this.#options;
-    const { group, key, incarnation, touch } = stream;
-    // Try this node's own replica first, because it may have a leader again by now.
-    const watcher: Watcher = (event) => stream.onEvent(event);
-    const here = await own.watchHere(group, key, incarnation, watcher, touch);
-    if (here !== undefined) {
-      stream.begin(here, () => own.unwatch(group, key, watcher));
-      return true;
-    }
-    const place = await replicas.find(group);
-    if (place === undefined || this.#closing.signal.aborted) return false;
-    const channel = this.#channelTo(place.node);
-    const begun = await channel.watch({ group, key, incarnation, touch }, stream);
     if (begun !== undefined) {
-      stream.begin(begun.facts, () => {
-        channel.unwatch(begun.watch);
-        if (channel.ended) replicas.forget(group, place.node);
-      });
-      return true;
+      watch.stop = () => channel.unwatch(begun.watch);
+      return begun.facts;
     }
-    replicas.forget(group, place.node);
-    return false;
+    replicas.forget(group, node);
+    // The reply doesn't say whether the stream has ended, or the node has no replica. A read does.
+    const probe = { key, from: "now", maxBytes: 0, incarnation, touch: false } as const;
+    const found = isBucketWatch(key) ? NO_LEADER : await read(group, probe);
+    return "refused" in found || "ok" in found ? found : NO_LEADER;
+  }
+
+  #tell(watch: SharedWatch, event: LiveEvent): void {
+    const watchers = [...watch.watchers];
+    if (event.from !== (watch.end?.tail ?? event.from)) event = LOST;
+    watch.end = { tail: event.to, closed: event.closed };
+    if (event.ended) this.#end(watch);
+    for (const watcher of watchers) watcher(event);
+  }
+
+  #end(watch: SharedWatch): void {
+    if (this.#watches.get(watch.name) === watch) this.#watches.delete(watch.name);
+    watch.watchers.clear();
+    watch.stop?.();
   }
 
   #channelTo(node: number): Channel {
-    const known = this.#channels.get(node);
-    if (known !== undefined) return known;
     const { peers, clock, random, log } = this.#options;
-    const channel: Channel = new Channel({
-      peers,
-      node,
-      id: `${random.next()}`,
-      clock,
-      onEnd: () => this.#channels.delete(node),
-      onMalformed: (reason) => {
-        log(`cannot read the response of node ${node}: ${(reason as Error).message}`, "warn");
-      },
-    });
-    this.#channels.set(node, channel);
-    return channel;
+    const onEnd = (): void => void this.#channels.delete(node);
+    const open = () => new Channel({ peers, node, id: `${random.next()}`, clock, log, onEnd });
+    return this.#channels.getOrInsertComputed(node, open);
   }
-}
-
-function nameOf(key: StreamKey, incarnation: string, touch: boolean): string {
-  return `${incarnation} ${touch} ${key}`;
 }

@@ -1,5 +1,13 @@
 import assert from "node:assert/strict";
-import { bucketWatch, joinSlices, type LiveEvent, type Watcher } from "../../group/mod.ts";
+import {
+  joinSlices,
+  type LiveEvent,
+  type ReadRequest,
+  type ReadResult,
+  watchedFrom,
+  type Watcher,
+  watchRequest,
+} from "../../group/mod.ts";
 import type { CallFailed, PeerInfo } from "../../peer/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
@@ -15,18 +23,20 @@ const KEY = "demo/a", INCARNATION = "f0000000.0.1";
 const FACTS = factsOf();
 
 /** Node 2 has a replica, which node 1 watches. Each way takes a millisecond. */
-function given(key = KEY) {
+function given() {
   const clock = new SimClock();
   const watched = new Set<Watcher>();
   const lines: string[] = [];
   const log = (line: string) => void lines.push(line);
   const state = { facts: FACTS as StreamFacts | undefined, isCut: false, watches: 0, sentBytes: 0 };
   const own = {
-    watchHere(_group: number, _key: string, _incarnation: string, watcher: Watcher) {
-      if (state.facts === undefined) return undefined;
-      state.watches++;
-      watched.add(watcher);
-      return state.facts;
+    read(_group: number, _request: ReadRequest, watcher?: Watcher): ReadResult {
+      if (state.facts === undefined) return { refused: "stream_not_found" };
+      if (watcher !== undefined) {
+        state.watches++;
+        watched.add(watcher);
+      }
+      return watchedFrom(state.facts);
     },
     unwatch: (_group: number, _key: string, watcher: Watcher) => void watched.delete(watcher),
   };
@@ -57,16 +67,16 @@ function given(key = KEY) {
         return state.isCut;
       },
     },
-    own: { watchHere: () => undefined, unwatch: () => {} },
     clock,
     random: new SimRandom(1),
-    read: () => Promise.resolve({ unavailable: "no_leader" }),
+    read: (group, request) => Promise.resolve(own.read(group, request)),
     log,
   });
   const watch = async (events: LiveEvent[]) => {
     const watcher: Watcher = (event) => void events.push(event);
-    const facts = await clock.until(watches.watch(0, key, INCARNATION, watcher));
-    return { facts, leave: () => watches.unwatch(watcher) };
+    const request = watchRequest(KEY, INCARNATION, true);
+    const result = await clock.until(watches.watch(0, request, watcher));
+    return { result, leave: () => watches.unwatch(watcher) };
   };
   /** Has the replica tell of new data from the position `at` on. */
   const tell = (at: number, bytes: number, more: Partial<LiveEvent> = {}) => {
@@ -124,22 +134,44 @@ Deno.test("events are merged up to 30,000 bytes, and the last one has the close 
   await clock.run(10);
   assert.deepEqual(
     events.map(({ slices = [], closed, ended }) => [joinSlices(slices).length, closed, ended]),
-    [[30_000, false, false], [10, false, false], [50_000, true, false], [0, false, true]],
+    [[30_000, false, false], [10, false, false], [50_000, true, true]],
   );
   close();
 });
 
-Deno.test("a watch continues for a moment without readers, then ends on both nodes", async () => {
-  const { clock, watched, state, watch, close } = given();
-  const { leave } = await watch([]);
-  leave();
-  await clock.run(500);
-  const next = await watch([]);
+Deno.test("a watch ends on both nodes soon after its last watcher has left", async () => {
+  for (let atMs = 0; atMs < 500; atMs += 50) {
+    const { clock, watched, watch, close } = given();
+    const [one, other] = [await watch([]), await watch([])];
+    one.leave();
+    await clock.run(atMs);
+    assert.equal(watched.size, 1);
+    other.leave();
+    await clock.run(510);
+    assert.equal(watched.size, 0, `left after ${atMs} ms`);
+    await clock.run(10_000);
+    assert.equal(await clock.step(), false, "no timer is left");
+    close();
+  }
+});
+
+Deno.test("a later watcher begins where the shared watch is", async () => {
+  const { clock, state, watch, tell, close } = given();
+  await watch([]);
+  tell(FACTS.tail, 5, { closed: true });
+  await clock.run(10);
+  const { result } = await watch([]);
+  assert.deepEqual(result, watchedFrom({ ...FACTS, tail: FACTS.tail + 5, closed: true }));
   assert.equal(state.watches, 1);
-  next.leave();
-  await clock.run(10_000);
-  assert.equal(watched.size, 0);
-  assert.equal(await clock.step(), false, "no timer is left");
+  close();
+});
+
+Deno.test("watch() tells a stream that is gone from a node that is cut off", async () => {
+  const { state, watch, close } = given();
+  state.facts = undefined;
+  assert.deepEqual((await watch([])).result, { refused: "stream_not_found" });
+  state.isCut = true;
+  assert.deepEqual((await watch([])).result, { unavailable: "stopping" });
   close();
 });
 
@@ -155,31 +187,19 @@ Deno.test("a silent node ends the watch, and readers are told that it was lost",
   close();
 });
 
-Deno.test("a watch that was lost begins again, and tells what is new", async () => {
-  const { clock, state, watch, tell, close } = given();
-  const events: LiveEvent[] = [];
-  await watch(events);
-  const { tail } = FACTS;
-  state.facts = { ...FACTS, tail: tail + 7 };
-  tell(tail, 0, { ended: true, lost: true });
-  await clock.run(100);
-  assert.deepEqual([state.watches, events.length], [2, 1]);
-  const [{ from, to, slices, ended } = assert.fail()] = events;
-  assert.deepEqual(
-    { from, to, slices, ended },
-    { from: tail, to: tail + 7, slices: undefined, ended: false },
-  );
-  close();
-});
-
-Deno.test("a lost watch for new streams ends, since no replica knows which it has missed", async () => {
-  const { clock, watch, tell, close } = given(bucketWatch("demo"));
-  const events: LiveEvent[] = [];
-  await watch(events);
-  tell(FACTS.tail, 0, { ended: true, lost: true });
-  await clock.run(100);
-  assert.deepEqual(events.map(({ ended, lost }) => [ended, lost]), [[true, true]]);
-  close();
+Deno.test("a watch that is lost, or has a gap, ends for all, and the next one begins anew", async () => {
+  for (const [gap, more] of [[0, { ended: true, lost: true }], [1, {}]] as const) {
+    const { clock, state, watch, tell, close } = given();
+    const events: LiveEvent[] = [];
+    await Promise.all([watch(events), watch(events)]);
+    tell(FACTS.tail + gap, gap, more);
+    await clock.run(100);
+    assert.deepEqual(events.map(({ ended, lost }) => [ended, lost]), [[true, true], [true, true]]);
+    state.facts = { ...FACTS, tail: FACTS.tail + 7 };
+    assert.deepEqual((await watch([])).result, watchedFrom(state.facts));
+    assert.equal(state.watches, 2);
+    close();
+  }
 });
 
 Deno.test("ServedWatches refuses calls that it can't read, and groups that don't exist", async () => {

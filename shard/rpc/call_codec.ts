@@ -165,7 +165,7 @@ export function encodeSubmit(group: number, command: Command): Uint8Array[] {
 
 /** Decodes a SUBMIT call. The command's body is a view of `bytes`. @throws MalformedCall */
 export function decodeSubmit(bytes: Uint8Array, groupCount: number): Submit {
-  const group = readGroup(bytes, groupCount);
+  const group = groupOfCall(bytes, groupCount);
   const command = readCommand(bytes);
   if (!isCommand(command)) throw new MalformedCall("command");
   return { group, command };
@@ -204,7 +204,7 @@ export function encodeQuestion<Q extends QuestionName>(
 
 /** Decodes a QUESTION call. @throws MalformedCall */
 export function decodeQuestion(bytes: Uint8Array, groupCount: number): AskedQuestion {
-  const group = readGroup(bytes, groupCount);
+  const group = groupOfCall(bytes, groupCount);
   const value = readValue(bytes, GROUP_BYTES, "question");
   const question = (value as { about?: unknown } | null | undefined)?.about as QuestionName;
   const sent = questionOf(question)?.sent;
@@ -243,7 +243,8 @@ function putGroup(group: number): void {
   for (let i = 0; i < GROUP_BYTES; i++) groupBytes[i] = group >>> (8 * (GROUP_BYTES - 1 - i));
 }
 
-function readGroup(bytes: Uint8Array, groupCount: number): number {
+/** Returns the group of a SUBMIT or QUESTION call. @throws MalformedCall */
+export function groupOfCall(bytes: Uint8Array, groupCount: number): number {
   let group = 0;
   for (let i = 0; i < GROUP_BYTES; i++) group = group * 256 + (bytes[i] ?? 0xff);
   if (group >= groupCount) throw new MalformedCall("group");

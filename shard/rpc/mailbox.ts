@@ -4,16 +4,17 @@ import {
   cutSlices,
   fitsRoom,
   headOf,
-  type LiveEvent,
   READ_SOURCE,
   type ReadRequest,
   type ReadResult,
   SMALL_READ_BYTES,
   type Unavailable,
+  UNKNOWN,
   type Watcher,
   wholeItem,
   type WireItem,
 } from "../../group/mod.ts";
+import { CallTable } from "../../peer/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import {
   bodyOf,
@@ -24,14 +25,21 @@ import {
   encodeHeader,
   type Slice,
   sliceOf,
-  type StreamFacts,
   type StreamKey,
 } from "../../stream/mod.ts";
 import type { GroupAccess } from "../group_access.ts";
-import type { OwnReplicas } from "../remote/watches.ts";
 import type { Shard } from "../shard.ts";
 import { decodeResult, encodeResult } from "./call_codec.ts";
 import type { Line } from "./line.ts";
+import {
+  eventOf,
+  headOfEvent,
+  type Item,
+  openParcel,
+  Parcel,
+  parcelOf,
+  slicesOf,
+} from "./parcel.ts";
 import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 
 /**
@@ -42,9 +50,12 @@ const READ_BYTES_MAX = 4 << 20;
 /** Larger results are sent as bulk messages, so that they don't delay appends and live events. */
 const BULK_BYTES_MIN = 8 << 10;
 
-/** Kinds of the items that shards send to each other. */
-const SUBMIT = 1, READ = 2, ASK = 3, WATCH = 4, UNWATCH = 5, RAFT = 6;
-const SUBMITTED = 7, DONE = 8, FAILED = 9, EVENT = 10, HEARTBEATS = 11;
+/** Kinds of the items that get a reply. */
+const SUBMIT = 1, RELAY = 2, READ = 3, READ_AND_WATCH = 4, ASK = 5;
+/** Kinds of replies: a result as nodes send it, any other value, and an error. */
+const ENCODED = 6, VALUE = 7, FAILED = 8;
+/** Kinds of the other items. */
+const EVENT = 9, UNWATCH = 10, RAFT = 11, HEARTBEATS = 12;
 
 /**
  * The encoder for values that only the shards of a node exchange, such as errors and histograms.
@@ -52,30 +63,27 @@ const SUBMITTED = 7, DONE = 8, FAILED = 9, EVENT = 10, HEARTBEATS = 11;
 const values = new Encoder({ structuredClone: true, useRecords: false });
 /** The result of a call at shutdown if the call was never sent, or changes nothing. */
 const STOPPING: Unavailable = { unavailable: "stopping" };
-/** The result of a call at shutdown if the call was sent, and may have changed something. */
-const UNKNOWN: Unavailable = { unavailable: "outcome_unknown" };
+
+/** Sends the reply to another node's call. It must use the bytes before it returns. */
+export type Respond = (bytes: Uint8Array) => void;
 
 /** A call that is waiting for its reply. */
 interface Pending {
-  readonly resolve: (value: unknown) => void;
-  readonly reject?: (reason: unknown) => void;
-  /** The reply if the connection closes before there is one. */
+  readonly kind: number;
+  readonly resolve: (value: never) => void;
+  readonly reject: ((reason: unknown) => void) | undefined;
+  /** The result if the connection closes after the call was sent. */
   readonly atClose: Unavailable;
-}
-
-/** A stream to watch. */
-interface WatchRequest {
-  readonly key: StreamKey;
-  readonly incarnation: string;
-  /** Whether only this node's replica may be watched. */
-  readonly here: boolean;
-  readonly touch: boolean;
+  /** How many parcels were sent before the one with this call. */
+  readonly parcel: number;
 }
 
 /** The groups of a shard, as the other shards ask for them. */
-export interface ServedGroups extends GroupAccess, OwnReplicas {
+export interface ServedGroups extends GroupAccess {
   /** Handles a question on this shard, even if another shard owns the group that it names. */
   readonly handle: GroupAccess["ask"];
+  /** Handles another node's SUBMIT or QUESTION call. */
+  serve(kind: number, bytes: Uint8Array, respond: Respond): void;
 }
 
 /** One end of the connection between two shards of a node. */
@@ -84,24 +92,19 @@ export class Mailbox {
   readonly #shard: Shard;
   readonly #groups: ServedGroups;
   readonly #defer: (callback: () => void) => void;
-  readonly #pending = new Map<number, Pending>();
-  /** This side's watches, by the id of the call that started them. */
-  readonly #watchers = new Map<number, Watcher>();
+  readonly #pending = new CallTable<Pending>();
+  /** This side's watches. */
+  readonly #watchers = new CallTable<Watcher>();
   readonly #watchIds = new WeakMap<Watcher, number>();
-  /** The watches that this side serves for the other shard, by the id of their call. */
+  /** The watches that this side serves for the other shard, by their ids there. */
   readonly #servedWatches = new Map<number, Watcher>();
-  /**
-   * The calls to send in the next batch (parcel). They are kept apart from replies, because
-   * `close()` still sends replies, but no calls.
-   */
+  /** Calls are kept apart from replies, because `close()` still sends replies, but no calls. */
   readonly #calls = new Parcel();
   readonly #replies = new Parcel();
-  /** Bytes of read results in the next batch ("parcel") for the other shard. */
+  #parcelsSent = 0;
+  /** Bytes of read results in the next parcel. */
   #readBytes = 0;
   #scheduled = false;
-  #nextId = 1;
-  /** The first call that has not been sent. */
-  #unsentId = 1;
   #closed = false;
 
   constructor(
@@ -114,7 +117,7 @@ export class Mailbox {
     this.#shard = shard;
     this.#groups = groups;
     this.#defer = defer;
-    line.receive((parcel) => this.#open(parcel));
+    line.receive((parcel) => openParcel(parcel, this.#receive));
   }
 
   /** Number of calls that the other side has not replied to. */
@@ -125,14 +128,31 @@ export class Mailbox {
   /** Proposes a command to a group of the other shard. Calls `done` once. */
   propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     if (this.#closed) return done(STOPPING);
-    const data = bodyOf(command)?.data;
-    const id = this.#send(SUBMIT, group, encodeHeader(command, 0), data && [data]);
-    this.#pending.set(id, { resolve: done as Pending["resolve"], atClose: UNKNOWN });
+    const data = bodyOf(command)?.data, head = encodeHeader(command, 0);
+    this.#send(SUBMIT, this.#expect(SUBMIT, UNKNOWN, done), group, head, data && [data]);
+  }
+
+  /** Passes another node's SUBMIT or QUESTION call on, and its reply back. Decodes neither. */
+  relay(kind: number, bytes: Uint8Array, respond: Respond): void {
+    if (this.#closed) return respond(encodeResult(STOPPING));
+    this.#send(RELAY, this.#expect(RELAY, UNKNOWN, respond), kind, bytes);
   }
 
   /** Reads one stream of a group of the other shard. */
   read(group: number, request: ReadRequest): Promise<ReadResult> {
-    return this.#call(READ, group, request) as Promise<ReadResult>;
+    return this.#call(READ, group, request);
+  }
+
+  /** Reads one stream, and begins to watch it if the result says so. */
+  async readAndWatch(group: number, request: ReadRequest, watcher: Watcher): Promise<ReadResult> {
+    const watch = this.#watchers.add(watcher);
+    let result: ReadResult = STOPPING;
+    try {
+      return result = await this.#call(READ_AND_WATCH, group, { request, watch });
+    } finally {
+      if ("isWatched" in result) this.#watchIds.set(watcher, watch);
+      else this.#watchers.take(watch);
+    }
   }
 
   /** Passes a question to the other shard. */
@@ -142,69 +162,24 @@ export class Mailbox {
     fields: FieldsOf<Q>,
   ): Promise<ResultOf<Q> | Unavailable> {
     const atClose = questionOf(question)?.changes ? UNKNOWN : STOPPING;
-    const result = this.#call(ASK, group, { question, fields }, atClose);
-    return result as Promise<ResultOf<Q> | Unavailable>;
-  }
-
-  /** Starts to watch a stream through the other shard; undefined if that incarnation is gone. */
-  watch(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch = true,
-  ): Promise<StreamFacts | undefined> {
-    return this.#watch(group, { key, incarnation, here: false, touch }, watcher);
-  }
-
-  /** Starts to watch a stream in the other shard's own replica, never on another node. */
-  watchHere(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch = true,
-  ): Promise<StreamFacts | undefined> {
-    return this.#watch(group, { key, incarnation, here: true, touch }, watcher);
-  }
-
-  async #watch(
-    group: number,
-    stream: WatchRequest,
-    watcher: Watcher,
-  ): Promise<StreamFacts | undefined> {
-    const id = this.#nextId;
-    this.#watchers.set(id, watcher);
-    const facts = await this.#call(WATCH, group, stream);
-    if (facts !== undefined && facts !== STOPPING) {
-      this.#watchIds.set(watcher, id);
-      return facts as StreamFacts;
-    }
-    this.#watchers.delete(id);
-    return undefined;
+    return this.#call(ASK, group, { question, fields }, atClose);
   }
 
   /** Stops watching a stream through the other shard. */
   unwatch(group: number, key: StreamKey, watcher: Watcher): void {
     const watch = this.#watchIds.get(watcher);
-    if (watch === undefined || this.#closed) return;
-    this.#watchIds.delete(watcher);
-    this.#watchers.delete(watch);
-    this.#send(UNWATCH, group, values.encode({ key, watch }));
+    if (watch === undefined || this.#watchers.take(watch) === undefined) return;
+    this.#send(UNWATCH, watch, group, values.encode(key));
   }
 
   /** Forwards a Raft message from another node to the group's shard. */
   passRaft(from: MemberId, item: WireItem): void {
-    if (!this.#closed) {
-      this.#send(RAFT, item.group, values.encode(from), [item]);
-    }
+    this.#send(RAFT, 0, item.group, values.encode(from), [item]);
   }
 
   /** Forwards heartbeats of many groups, or the reply to them, from another node. */
   passHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
-    if (!this.#closed) {
-      this.#send(HEARTBEATS, kind, values.encode(from), [sliceOf(bytes)]);
-    }
+    this.#send(HEARTBEATS, 0, kind, values.encode(from), [sliceOf(bytes)]);
   }
 
   /** Closes the connection. Replies that are ready are still sent, calls are not. */
@@ -213,24 +188,49 @@ export class Mailbox {
     this.#closed = true;
     if (this.#replies.length > 0) this.#line.send([this.#replies.take()]);
     this.#line.close();
-    const pending = [...this.#pending];
-    this.#pending.clear();
-    for (const [id, { resolve, atClose }] of pending) {
-      resolve(id >= this.#unsentId ? STOPPING : atClose);
+    for (const { kind, resolve, atClose, parcel } of this.#pending.takeAll()) {
+      const result = parcel === this.#parcelsSent ? STOPPING : atClose;
+      resolve((kind === RELAY ? encodeResult(result) : result) as never);
     }
   }
 
-  #call(kind: number, group: number, value: unknown, atClose = STOPPING): Promise<unknown> {
+  #call<T>(
+    kind: number,
+    group: number,
+    value: unknown,
+    atClose = STOPPING,
+  ): Promise<T | Unavailable> {
     if (this.#closed) return Promise.resolve(STOPPING);
-    const id = this.#send(kind, group, values.encode(value));
-    return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject, atClose }));
+    const head = values.encode(value);
+    return new Promise((resolve, reject) => {
+      this.#send(kind, this.#expect(kind, atClose, resolve, reject), group, head);
+    });
   }
 
-  #send(kind: number, group: number, head: Uint8Array, body?: readonly Slice[]): number {
-    const id = this.#nextId++;
+  /** Returns the id for a call, whose reply goes to `resolve`. */
+  #expect(
+    kind: number,
+    atClose: Unavailable,
+    resolve: Pending["resolve"],
+    reject?: Pending["reject"],
+  ): number {
+    return this.#pending.add({ kind, resolve, reject, atClose, parcel: this.#parcelsSent });
+  }
+
+  #send(kind: number, id: number, group: number, head: Uint8Array, body?: readonly Slice[]): void {
+    if (this.#closed) return;
     this.#calls.add(kind, id, group, head, body);
     this.#schedule();
-    return id;
+  }
+
+  /** Later replies and events can overtake a large reply. Events keep their order. */
+  #reply(kind: number, id: number, head: Uint8Array, body?: readonly Slice[]): void {
+    if (this.#closed) return;
+    const isBulk = kind !== EVENT &&
+      head.length + (body ? bytesOfSlices(body) : 0) >= BULK_BYTES_MIN;
+    if (isBulk) this.#line.sendBulk(parcelOf(kind, id, head, body));
+    else this.#replies.add(kind, id, 0, head, body);
+    this.#schedule();
   }
 
   #schedule(): void {
@@ -246,266 +246,105 @@ export class Mailbox {
       this.#line.send([this.#replies.take(), this.#calls.take()]);
     }
     this.#readBytes = 0;
-    this.#unsentId = this.#nextId;
+    this.#parcelsSent++;
   };
 
-  #open(parcel: Uint8Array): void {
-    const view = new DataView(parcel.buffer);
-    for (let at = 0; at < parcel.length;) {
-      const headAt = at + ITEM_BYTES;
-      const bodyAt = headAt + view.getUint32(at + 12, true);
-      const bodyBytes = view.getUint32(at + 16, true);
-      const end = bodyAt + (bodyBytes === NO_BODY ? 0 : bodyBytes);
-      this.#receive({
-        kind: view.getUint32(at, true),
-        id: view.getUint32(at + 4, true),
-        group: view.getUint32(at + 8, true),
-        parcel,
-        headAt,
-        bodyAt,
-        end,
-        hasBody: bodyBytes !== NO_BODY,
-      });
-      at = end;
-    }
-  }
-
-  #receive(item: Item): void {
+  readonly #receive = (item: Item): void => {
     const { kind, id, group, parcel, headAt, bodyAt, end } = item;
-    const shard = this.#shard;
-    const groups = this.#groups;
+    const shard = this.#shard, groups = this.#groups;
     switch (kind) {
       case SUBMIT: {
         const { command } = decode({ bytes: parcel }, headAt, end);
-        const done = (result: CommandResult) => this.#reply(SUBMITTED, id, encodeResult(result));
-        return groups.propose(group, command, done);
-      }
-      case SUBMITTED:
-        return this.#settle(id)?.resolve(decodeResult(parcel.subarray(headAt, bodyAt)));
-      case READ: {
-        const request = valueOf(item) as ReadRequest;
-        const result = groups.read(group, request);
-        if (!(result instanceof Promise)) {
-          return this.#replyToRead(id, result, request);
-        }
-        return this.#catch(
-          id,
-          result.then((value) => this.#replyToRead(id, value, request)),
-        );
-      }
-      case ASK: {
-        const { question, fields } = valueOf(item) as {
-          question: QuestionName;
-          fields: unknown;
-        };
-        const result = groups.handle(
+        return groups.propose(
           group,
-          question,
-          fields as FieldsOf<QuestionName>,
+          command,
+          (result) => this.#reply(ENCODED, id, encodeResult(result)),
         );
-        if (!(result instanceof Promise)) return this.#sendResult(id, result);
-        return this.#catch(id, result.then((value) => this.#sendResult(id, value)));
       }
-      case DONE: {
-        const value = valueOf(item);
-        // A view of the body would keep the whole received batch ("parcel") in memory. So copy the
-        // body, unless it makes up most of the parcel anyway.
-        const isMost = 2 * (end - bodyAt) > parcel.length;
-        const bytes = isMost ? parcel.subarray(bodyAt, end) : parcel.slice(bodyAt, end);
-        const slices = item.hasBody ? slicesOf(bytes) : undefined;
-        return this.#settle(id)?.resolve(slices ? { plan: { ...value as object, slices } } : value);
+      case RELAY:
+        return groups.serve(
+          group,
+          parcel.subarray(headAt, end),
+          (bytes) => this.#reply(ENCODED, id, bytes),
+        );
+      case READ: {
+        const request = valueOf<ReadRequest>(item);
+        return this.#when(
+          id,
+          groups.read(group, request),
+          (result) => this.#replyToRead(id, result, request),
+        );
+      }
+      case READ_AND_WATCH:
+        return this.#serveWatch(id, group, valueOf(item));
+      case ASK: {
+        const { question, fields } = valueOf<{ question: QuestionName; fields: never }>(item);
+        const result = groups.handle(group, question, fields);
+        return this.#when(id, result, (value) => this.#reply(VALUE, id, values.encode(value)));
+      }
+      case ENCODED: {
+        const pending = this.#pending.take(id), bytes = parcel.subarray(headAt, end);
+        return pending?.resolve((pending.kind === RELAY ? bytes : decodeResult(bytes)) as never);
+      }
+      case VALUE: {
+        const value = valueOf<{ plan: { slices?: Slice[] | undefined } }>(item);
+        if (item.hasBody) value.plan.slices = slicesOf(item);
+        return this.#pending.take(id)?.resolve(value as never);
       }
       case FAILED:
-        return this.#settle(id)?.reject?.(valueOf(item));
-      case WATCH:
-        return this.#serveWatch(id, group, valueOf(item) as WatchRequest);
-      case UNWATCH: {
-        const { key, watch } = valueOf(item) as {
-          key: StreamKey;
-          watch: number;
-        };
-        const watcher = this.#servedWatches.get(watch);
-        this.#servedWatches.delete(watch);
-        if (watcher !== undefined) groups.unwatch(group, key, watcher);
-        return;
-      }
+        return this.#pending.take(id)?.reject?.(valueOf(item));
       case EVENT: {
-        const event = valueOf(item) as Omit<LiveEvent, "slices">;
-        const watcher = this.#watchers.get(id);
-        if (event.ended) this.#watchers.delete(id);
-        const slices = item.hasBody ? slicesOf(parcel.slice(bodyAt, end)) : undefined;
-        return watcher?.({ ...event, slices });
+        const event = eventOf(item);
+        return (event.ended ? this.#watchers.take(id) : this.#watchers.get(id))?.(event);
+      }
+      case UNWATCH: {
+        const watcher = this.#servedWatches.get(id);
+        this.#servedWatches.delete(id);
+        return watcher && groups.unwatch(group, valueOf(item), watcher);
       }
       case RAFT:
-        return shard.step(wholeItem(group, parcel.slice(bodyAt, end)), valueOf(item) as MemberId);
+        return shard.step(wholeItem(group, parcel.slice(bodyAt, end)), valueOf(item));
       case HEARTBEATS:
-        return void shard.receiveHeartbeats(
-          group,
-          valueOf(item) as MemberId,
-          parcel.subarray(bodyAt, end),
-        );
+        return void shard.receiveHeartbeats(group, valueOf(item), parcel.subarray(bodyAt, end));
     }
-  }
+  };
 
-  #settle(id: number): Pending | undefined {
-    const pending = this.#pending.get(id);
-    this.#pending.delete(id);
-    return pending;
+  /** Passes a result to `reply` once it is known, or sends its error to the calling shard. */
+  #when<T>(id: number, result: T | Promise<T>, reply: (value: T) => void): void {
+    if (!(result instanceof Promise)) return reply(result);
+    result.then(reply).catch((reason) => this.#reply(FAILED, id, values.encode(reason)));
   }
 
   #replyToRead(id: number, result: ReadResult, { room }: ReadRequest): void {
-    if (!("plan" in result)) return this.#sendResult(id, result);
+    if (!("plan" in result)) return this.#reply(VALUE, id, values.encode(result));
     const { slices, from, next, source } = result.plan;
     const isParcelFull = room !== undefined && this.#readBytes >= READ_BYTES_MAX;
     const fits = !isParcelFull && fitsRoom(room, READ_SOURCE.replica, next - from, this.#readBytes);
     // Bytes with a source were only fetched because they fit, and would have to be fetched again.
     const body = fits || source !== undefined ? slices : cutSlices(slices, SMALL_READ_BYTES);
     this.#readBytes += bytesOfSlices(body);
-    this.#sendResult(id, { ...headOf(result.plan), source }, body);
+    const head = values.encode({ ...result, plan: { ...headOf(result.plan), source } });
+    this.#reply(VALUE, id, head, body);
   }
 
-  /** Sends the result of a read or a question. Later replies and events can overtake a large one. */
-  #sendResult(id: number, result: unknown, body?: readonly Slice[]): void {
-    const head = values.encode(result), bodyBytes = body && bytesOfSlices(body);
-    if (head.length + (bodyBytes ?? 0) < BULK_BYTES_MIN) {
-      return this.#reply(DONE, id, head, body);
-    }
-    const header = new Uint8Array(ITEM_BYTES);
-    writeHeader(new DataView(header.buffer), 0, DONE, id, 0, head.length, bodyBytes ?? NO_BODY);
-    const parts = body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ?? [];
-    // Copy `head`, because the encoder reuses its buffer, and a bulk message is sent later.
-    this.#line.sendBulk([header, new Uint8Array(head), ...parts]);
-    this.#schedule();
-  }
-
-  #serveWatch(id: number, group: number, { key, incarnation, here, touch }: WatchRequest): void {
-    const watcher: Watcher = ({ slices, ...event }) => {
-      if (event.ended) this.#servedWatches.delete(id);
-      this.#reply(EVENT, id, values.encode(event), slices);
-    };
-    this.#servedWatches.set(id, watcher);
-    const groups = this.#groups;
-    const watched = here
-      ? groups.watchHere(group, key, incarnation, watcher, touch)
-      : groups.watch(group, key, incarnation, watcher, touch);
-    this.#catch(
-      id,
-      Promise.resolve(watched).then((facts) => {
-        if (facts === undefined) this.#servedWatches.delete(id);
-        this.#reply(DONE, id, values.encode(facts));
-      }),
-    );
-  }
-
-  /** If the promise `result` rejects, sends the error to the calling shard. */
-  #catch(id: number, result: Promise<void>): void {
-    result.catch((reason) => this.#reply(FAILED, id, values.encode(reason)));
-  }
-
-  #reply(kind: number, id: number, head: Uint8Array, body?: readonly Slice[]): void {
-    if (this.#closed) return;
-    this.#replies.add(kind, id, 0, head, body);
-    this.#schedule();
-  }
-}
-
-/**
- * Length of an item's header: kind, id, group, length of the head, length of the body, 4 bytes
- * each.
- */
-const ITEM_BYTES = 20;
-/** The value of an item's body length that means that the item has no body. */
-const NO_BODY = 0xffffffff;
-
-function writeHeader(
-  view: DataView,
-  at: number,
-  kind: number,
-  id: number,
-  group: number,
-  headBytes: number,
-  bodyBytes: number,
-): void {
-  view.setUint32(at, kind, true);
-  view.setUint32(at + 4, id, true);
-  view.setUint32(at + 8, group, true);
-  view.setUint32(at + 12, headBytes, true);
-  view.setUint32(at + 16, bodyBytes, true);
-}
-
-/** Where one call, reply or event is in a received batch (a {@linkcode Parcel}). */
-interface Item {
-  readonly kind: number;
-  readonly id: number;
-  readonly group: number;
-  readonly parcel: Uint8Array;
-  readonly headAt: number;
-  readonly bodyAt: number;
-  readonly end: number;
-  readonly hasBody: boolean;
-}
-
-function valueOf({ parcel, headAt, bodyAt }: Item): unknown {
-  return decodeCbor(parcel.subarray(headAt, bodyAt));
-}
-
-const PARCEL_BYTES_MIN = 16 * 1024;
-/** The largest parcel buffer that is reused. Larger ones are released after use. */
-const PARCEL_BYTES_KEPT = 1024 * 1024;
-
-/**
- * A batch of calls, replies or events for another shard. They are sent together, because waking
- * the other thread costs more than handling a typical item.
- */
-class Parcel {
-  #bytes = new Uint8Array(PARCEL_BYTES_MIN);
-  #view = new DataView(this.#bytes.buffer);
-  length = 0;
-
-  add(
-    kind: number,
+  #serveWatch(
     id: number,
     group: number,
-    head: Uint8Array,
-    body: readonly Slice[] | undefined,
+    { request, watch }: { request: ReadRequest; watch: number },
   ): void {
-    const bodyBytes = body === undefined ? 0 : bytesOfSlices(body);
-    let at = this.length;
-    this.length += ITEM_BYTES + head.length + bodyBytes;
-    if (this.length > this.#bytes.length) this.#grow(at);
-    const sentBytes = body === undefined ? NO_BODY : bodyBytes;
-    writeHeader(this.#view, at, kind, id, group, head.length, sentBytes);
-    at += ITEM_BYTES;
-    this.#bytes.set(head, at);
-    at += head.length;
-    for (const { slab, start, end } of body ?? []) {
-      this.#bytes.set(slab.bytes.subarray(start, end), at);
-      at += end - start;
-    }
-  }
-
-  /** Returns the items and empties the parcel. The bytes are valid until the next method call. */
-  take(): Uint8Array {
-    const taken = this.#bytes.subarray(0, this.length);
-    this.length = 0;
-    if (this.#bytes.length > PARCEL_BYTES_KEPT) {
-      this.#allocate(PARCEL_BYTES_MIN);
-    }
-    return taken;
-  }
-
-  #grow(used: number): void {
-    const before = this.#bytes;
-    this.#allocate(Math.max(this.length, 2 * before.length));
-    this.#bytes.set(before.subarray(0, used));
-  }
-
-  #allocate(length: number): void {
-    this.#bytes = new Uint8Array(length);
-    this.#view = new DataView(this.#bytes.buffer);
+    const watcher: Watcher = (event) => {
+      if (event.ended) this.#servedWatches.delete(watch);
+      this.#reply(EVENT, watch, headOfEvent(event), event.slices);
+    };
+    this.#servedWatches.set(watch, watcher);
+    this.#when(id, this.#groups.read(group, request, watcher), (result) => {
+      if (!("isWatched" in result)) this.#servedWatches.delete(watch);
+      this.#replyToRead(id, result, request);
+    });
   }
 }
 
-function slicesOf(bytes: Uint8Array): Slice[] {
-  return bytes.length === 0 ? [] : [sliceOf(bytes)];
+/** Decodes an item's head. Another shard has sent it, so it needs no check. */
+function valueOf<T>({ parcel, headAt, bodyAt }: Item): T {
+  return decodeCbor(parcel.subarray(headAt, bodyAt)) as T;
 }

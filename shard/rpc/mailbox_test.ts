@@ -9,6 +9,10 @@ import { lineOn, twoEnds } from "../../tests/fixtures/lines.ts";
 import { givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { encodeRequest } from "../cold/requests.ts";
 import { type Line, type LineEnd, Mailbox, NodeGroups, PEER_KINDS } from "../mod.ts";
+import { watchThrough } from "../../tests/fixtures/watches.ts";
+import type { PeerInfo } from "../../peer/mod.ts";
+import { decodeResult, encodeSubmit } from "./call_codec.ts";
+import { joined } from "../../tests/fixtures/bytes.ts";
 
 const PAGE = { prefix: "", after: "", limit: 10 };
 const LOCAL = keyIn(0, 2, "demo/s");
@@ -37,14 +41,15 @@ async function line(more: Parameters<typeof givenShard>[0] = {}) {
   const connect = (end: LineEnd, { shard, clock }: typeof near) => {
     const defer = (callback: () => void) => clock.defer(callback);
     const line = lineOn(end, defer);
-    const groups = new NodeGroups(runningOf(shard), () => undefined);
+    const groups = new NodeGroups(runningOf(shard), () => undefined, assert.fail);
     return { sent: noted(line), box: new Mailbox(line, shard, groups, defer) };
   };
   const [{ sent, box }, other] = [connect(nearEnd, near), connect(farEnd, far)];
+  const lines: string[] = [];
   const access = new NodeGroups(runningOf(near.shard), (group) => {
     assert.equal(group, 1);
     return box;
-  });
+  }, (line) => void lines.push(line));
   /** Moves both shards on until `outcome` is there. */
   const until = async <T>(outcome: Promise<T> | T): Promise<T> => {
     let over = false;
@@ -72,7 +77,7 @@ async function line(more: Parameters<typeof givenShard>[0] = {}) {
     other.box.close();
     for (const { open } of shards) open.abandon();
   };
-  return { access, near, far, until, told, sent, answered: other.sent, close };
+  return { access, near, far, until, told, sent, lines, answered: other.sent, close };
 }
 
 function read(key: string) {
@@ -175,7 +180,7 @@ Deno.test("of a slab only the bytes of a body, a read and an event are sent", as
   assert.ok("plan" in found);
   const events: LiveEvent[] = [];
   const watcher = (event: LiveEvent) => void events.push(event);
-  await until(access.watch(1, REMOTE, found.plan.facts.incarnation, watcher));
+  await until(watchThrough(access, 1, REMOTE, found.plan.facts.incarnation, watcher));
   sent.length = answered.length = 0;
   const slab = { bytes: new TextEncoder().encode("0123456789".repeat(1_000)) };
   const body = { data: { slab, start: 2, end: 8 }, lengths: undefined };
@@ -196,7 +201,7 @@ Deno.test("watch() over the line tells each byte once, until unwatch()", async (
   const { incarnation } = found.plan.facts;
   const events: LiveEvent[] = [];
   const watcher = (event: LiveEvent) => void events.push(event);
-  const facts = await until(access.watch(1, REMOTE, incarnation, watcher));
+  const facts = await until(watchThrough(access, 1, REMOTE, incarnation, watcher));
   assert.equal(facts?.tail, 0);
   for (const text of ["one", "two"]) await until(access.submit(1, appendOf(REMOTE, text)));
   await told(events, 2);
@@ -215,7 +220,10 @@ Deno.test("watch() over the line tells each byte once, until unwatch()", async (
 
 Deno.test("watch() over the line answers undefined when the incarnation is not there", async () => {
   const { access, until, close } = await line();
-  assert.equal(await until(access.watch(1, REMOTE, "another", () => assert.fail())), undefined);
+  assert.equal(
+    await until(watchThrough(access, 1, REMOTE, "another", () => assert.fail())),
+    undefined,
+  );
   await until(access.submit(1, appendOf(REMOTE, "x")));
   close();
 });
@@ -226,7 +234,7 @@ Deno.test("a watch ends once when its stream does, and unwatch() is harmless the
   assert.ok("plan" in found);
   const events: LiveEvent[] = [];
   const watcher = (event: LiveEvent) => void events.push(event);
-  await until(access.watch(1, REMOTE, found.plan.facts.incarnation, watcher));
+  await until(watchThrough(access, 1, REMOTE, found.plan.facts.incarnation, watcher));
   await until(access.submit(1, { type: "delete", key: REMOTE }));
   await told(events, 1);
   access.unwatch(1, REMOTE, watcher);
@@ -237,17 +245,21 @@ Deno.test("a watch ends once when its stream does, and unwatch() is harmless the
 });
 
 Deno.test("what another node asks about objects goes to the group's shard", async () => {
-  const { access, until, sent, close } = await line();
-  const request = async (bytes: Uint8Array) =>
-    await access.handleCall(PEER_KINDS.COLD, "2.a", bytes);
+  const { access, until, sent, lines, close } = await line();
+  const from = { nodeId: 2, storeId: "a" } as PeerInfo; // the parts that are used
+  const request = (bytes: Uint8Array) =>
+    new Promise((respond) => access.handleCall(PEER_KINDS.COLD, from, bytes, respond));
   const ask = (group: number) => request(encodeRequest({ ask: "whole", group, index: 0 }));
   sent.length = 0;
   assert.deepEqual(await until(ask(0)), new Uint8Array(0), "a single node answers nobody");
   assert.equal(sent.length, 0);
   assert.deepEqual(await until(ask(1)), new Uint8Array(0));
   assert.equal(sent.length, 1);
-  await assert.rejects(ask(2), /group 2/);
-  await assert.rejects(request(new Uint8Array(3)), /group -1/);
+  for (const refused of [ask(2), request(new Uint8Array(3))]) {
+    assert.deepEqual(await refused, new Uint8Array(0));
+  }
+  assert.match(lines.join(), /group 2.*group -1/);
+  assert.equal(sent.length, 1);
   close();
 });
 
@@ -340,12 +352,21 @@ Deno.test("close() tells a command that left from one that did not", async () =>
   const sent = access.submit(1, appendOf(REMOTE, "sent"));
   const ordered = access.ask(1, "order", { order: "snapshot" });
   const asked = access.read(1, read(REMOTE));
+  const relay = () =>
+    new Promise((resolve) => {
+      const call = joined(encodeSubmit(1, appendOf(REMOTE, "relayed")));
+      access.serve(PEER_KINDS.SUBMIT, call, (reply) => resolve(decodeResult(reply)));
+    });
+  const relayed = [relay()];
   await near.clock.run(1);
+  relayed.push(relay());
   const unsent = access.submit(1, appendOf(REMOTE, "unsent"));
   close();
   const late = access.submit(1, appendOf(REMOTE, "late"));
+  relayed.push(relay());
   const unknown = { unavailable: "outcome_unknown" };
   const stopping = { unavailable: "stopping" };
   const results = await Promise.all([sent, ordered, asked, unsent, late]);
   assert.deepEqual(results, [unknown, unknown, stopping, stopping, stopping]);
+  assert.deepEqual(await Promise.all(relayed), [unknown, stopping, stopping]);
 });

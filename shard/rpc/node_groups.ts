@@ -1,25 +1,37 @@
 import {
   type CommandResult,
   type MaybePromise,
+  NO_LEADER,
+  onlyWatches,
   type ReadRequest,
   type ReadResult,
   splitBatch,
   type Unavailable,
   type Watcher,
 } from "../../group/mod.ts";
-import { FITNESS } from "../../peer/mod.ts";
+import type { LogLine } from "../../io/mod.ts";
+import { FITNESS, type PeerInfo } from "../../peer/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
-import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import { memberOf } from "../../storage/member.ts";
+import type { Command, StreamKey } from "../../stream/mod.ts";
 import { groupOfRequest } from "../cold/requests.ts";
 import { RemoteGroups, type RemoteGroupsOptions } from "../remote/groups.ts";
 import { groupOfTransfer } from "../replication/raft_snapshot_transfer.ts";
 import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
+import {
+  type AskedQuestion,
+  decodeQuestion,
+  decodeSubmit,
+  encodeResult,
+  groupOfCall,
+} from "./call_codec.ts";
 import { groupOfBody } from "./early_bodies.ts";
-import type { Mailbox, ServedGroups } from "./mailbox.ts";
+import type { Mailbox, Respond, ServedGroups } from "./mailbox.ts";
 import { replicaWithLeader, serves } from "./own_replicas.ts";
 import { PEER_KINDS } from "./peers.ts";
 import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
+import { encodeValue } from "./sent_values.ts";
 import { readNameOf, SharedReads } from "./shared_reads.ts";
 
 /**
@@ -50,6 +62,7 @@ export class NodeGroups implements ServedGroups {
   readonly #shard: Shard;
   readonly #ownerOf: (group: number) => Mailbox | undefined;
   readonly #remote: RemoteGroups | undefined;
+  readonly #log: LogLine;
   readonly #reads = new SharedReads();
   /** The mailboxes of all other shards with groups. */
   #owners: ReadonlySet<Mailbox | undefined> | undefined;
@@ -61,7 +74,8 @@ export class NodeGroups implements ServedGroups {
   constructor(
     running: RunningShard,
     ownerOf: (group: number) => Mailbox | undefined,
-    others?: Omit<RemoteGroupsOptions, "own" | "objects">,
+    log: LogLine,
+    others?: Omit<RemoteGroupsOptions, "objects" | "log">,
   ) {
     const { groupCount, cold, stretches, fitness } = running.shard;
     const isShared = cold !== undefined && cold.own === undefined;
@@ -71,7 +85,8 @@ export class NodeGroups implements ServedGroups {
     this.#running = running;
     this.#shard = running.shard;
     this.#ownerOf = ownerOf;
-    this.#remote = others && new RemoteGroups({ ...others, own: this, objects });
+    this.#remote = others && new RemoteGroups({ ...others, objects, log });
+    this.#log = log;
   }
 
   propose(group: number, command: Command, done: (result: CommandResult) => void): void {
@@ -88,16 +103,25 @@ export class NodeGroups implements ServedGroups {
     return new Promise((resolve) => this.propose(group, command, resolve));
   }
 
-  read(group: number, request: ReadRequest): MaybePromise<ReadResult> {
+  read(group: number, request: ReadRequest, watcher?: Watcher): MaybePromise<ReadResult> {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) {
+      if (watcher !== undefined) return owner.readAndWatch(group, request, watcher);
       return this.#reads.read(readNameOf(group, request), () => owner.read(group, request));
     }
-    const remote = this.#remote;
-    if (remote === undefined) return this.#shard.read(group, request);
-    if (!serves(this.#shard, group)) return remote.read(group, request);
-    const result = this.#shard.read(group, request);
-    if (!(result instanceof Promise) || this.#shard.cold === undefined) return result;
+    const remote = this.#remote, shard = this.#shard;
+    if (remote === undefined) return shard.read(group, request, watcher);
+    const isServing = serves(shard, group);
+    // With a hanging disk, even a leader gets no new entries for a watch.
+    if (watcher !== undefined && (!isServing || shard.hangs)) {
+      if (request.isHere) return NO_LEADER;
+      // Between nodes, a watch is a call of its own.
+      if (onlyWatches(request)) return remote.watches.watch(group, request, watcher);
+      watcher = undefined;
+    }
+    if (!isServing) return remote.read(group, request);
+    const result = shard.read(group, request, watcher);
+    if (!(result instanceof Promise) || shard.cold === undefined) return result;
     // Retry on another node if the local store has been found to be failing in the meantime.
     return result.then((found) =>
       "unavailable" in found && found.unavailable === "cold_unavailable" &&
@@ -137,38 +161,10 @@ export class NodeGroups implements ServedGroups {
     return row?.handle(this.#running, group, fields) as MaybePromise<ResultOf<Q> | Unavailable>;
   }
 
-  watch(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch?: boolean,
-  ): MaybePromise<StreamFacts | undefined> {
-    const owner = this.#otherOwner(group);
-    if (owner !== undefined) return owner.watch(group, key, incarnation, watcher, touch);
-    const remote = this.#remote;
-    return remote === undefined || this.#follows(group)
-      ? this.#shard.watch(group, key, incarnation, watcher, touch)
-      : remote.watch(group, key, incarnation, watcher, touch);
-  }
-
-  watchHere(
-    group: number,
-    key: StreamKey,
-    incarnation: string,
-    watcher: Watcher,
-    touch?: boolean,
-  ): MaybePromise<StreamFacts | undefined> {
-    const owner = this.#otherOwner(group);
-    if (owner !== undefined) return owner.watchHere(group, key, incarnation, watcher, touch);
-    if (!this.#follows(group)) return undefined;
-    return this.#shard.watch(group, key, incarnation, watcher, touch);
-  }
-
   unwatch(group: number, key: StreamKey, watcher: Watcher): void {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) return owner.unwatch(group, key, watcher);
-    if (this.#remote?.unwatch(watcher) === true || !this.#shard.owns(group)) return;
+    if (this.#remote?.watches.unwatch(watcher) === true || !this.#shard.owns(group)) return;
     this.#shard.unwatch(group, key, watcher);
   }
 
@@ -197,13 +193,46 @@ export class NodeGroups implements ServedGroups {
   }
 
   /**
-   * Handles a call that only its group can decode. Returns undefined for other kinds of calls.
+   * Handles another node's call for a group, from this node's replica. Never forwards it to a third
+   * node: the caller tries again, and the result can name the leader.
    *
-   * @throws Error if it is malformed
+   * @param respond called once; it must use the bytes before it returns
    */
-  handleCall(kind: number, from: MemberId, bytes: Uint8Array): Promise<Uint8Array> | undefined {
+  handleCall(kind: number, from: PeerInfo, bytes: Uint8Array, respond: Respond): void {
     const call = FROM_PEERS.get(kind as typeof PEER_KINDS.BODY);
-    return call && this.#handleCall(call, { from, bytes });
+    if (call === undefined) return this.serve(kind, bytes, respond);
+    this.#handleCall(call, { from: memberOf(from), bytes }).then(respond, (reason) => {
+      this.#log(`cannot answer a request of node ${from.nodeId}: ${reason}`, "warn");
+      respond(NOTHING);
+    });
+  }
+
+  /** Handles a SUBMIT or QUESTION call. Only the group's owner decodes it, and encodes its result. */
+  serve(kind: number, bytes: Uint8Array, respond: Respond): void {
+    try {
+      const owner = this.#otherOwner(groupOfCall(bytes, this.groupCount));
+      if (owner !== undefined) return owner.relay(kind, bytes, respond);
+      if (kind === PEER_KINDS.SUBMIT) {
+        const { group, command } = decodeSubmit(bytes, this.groupCount);
+        return this.propose(group, command, (result) => respond(encodeResult(result)));
+      }
+      this.#answer(decodeQuestion(bytes, this.groupCount))
+        .catch(() => NOT_LEADER).then((result) => respond(encodeValue(result)));
+    } catch (reason) {
+      this.#log(`cannot answer a request of another node: ${(reason as Error).message}`, "warn");
+      respond(encodeResult(NOT_LEADER));
+    }
+  }
+
+  /** Returns the result of another node's question, as it is sent. */
+  async #answer({ group, question, fields }: AskedQuestion): Promise<unknown> {
+    const row = questionOf(question);
+    if (row?.by !== "replica") return await this.handle(group, question, fields);
+    if (!serves(this.#shard, group)) return NOT_LEADER;
+    const pack = row.sent?.pack ?? ((result: unknown) => result);
+    const result = row.handle(this.#running, group, fields);
+    // Pack a result at once, because a plan only refers to data that a flush may remove.
+    return result instanceof Promise ? await result.then(pack) : pack(result);
   }
 
   async #handleCall(
@@ -214,11 +243,6 @@ export class NodeGroups implements ServedGroups {
     this.#requireGroup(group, what);
     const result = await this.ask(group, question, fields);
     return result instanceof Uint8Array ? result : NOTHING;
-  }
-
-  /** Whether this shard's replica receives new entries, so that it can serve watches. */
-  #follows(group: number): boolean {
-    return serves(this.#shard, group) && !this.#shard.hangs;
   }
 
   /** Returns the mailbox of the group's shard; undefined if that is this shard. */
@@ -233,3 +257,4 @@ export class NodeGroups implements ServedGroups {
 }
 
 const NOTHING = new Uint8Array(0);
+const NOT_LEADER: Unavailable = { unavailable: "not_leader" };

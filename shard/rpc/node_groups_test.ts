@@ -13,7 +13,7 @@ import { joined } from "../../tests/fixtures/bytes.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
-import { decodeQuestion, decodeQuestionResult } from "./call_codec.ts";
+import { decodeQuestionResult, decodeResult, encodeQuestion, encodeSubmit } from "./call_codec.ts";
 import type { Mailbox } from "./mailbox.ts";
 import { NodeGroups } from "./node_groups.ts";
 import { replicaFactsOf, serves } from "./own_replicas.ts";
@@ -21,6 +21,8 @@ import { PEER_KINDS } from "./peers.ts";
 import { Replicas } from "../remote/replicas.ts";
 import { ServedWatches } from "../remote/served_watches.ts";
 import type { RunningShard } from "../running_shard.ts";
+import { watchThrough } from "../../tests/fixtures/watches.ts";
+import { NO_NODE } from "./leaders.ts";
 
 const KEY = "demo/a";
 const NODES = [1, 2, 3];
@@ -32,16 +34,15 @@ async function given() {
   const own = new Map<number, NodeGroups>();
   const at = (id: number) => own.get(id) ?? assert.fail(`no node ${id}`);
   const served = new Map<number, ServedWatches>();
-  const answerCall = async (from: number, node: number, kind: number, bytes: Uint8Array) => {
-    if (kind === PEER_KINDS.QUESTION) {
-      const { group, question, fields } = decodeQuestion(bytes, 1);
-      return await at(node).ask(group, "here", { question, fields }) as Uint8Array;
-    }
-    return await new Promise<Uint8Array>((resolve) => {
+  const lines: string[] = [];
+  const answerCall = (from: number, node: number, kind: number, bytes: Uint8Array) =>
+    new Promise<Uint8Array>((resolve) => {
       const info = { nodeId: from } as PeerInfo; // the only part that is used
-      served.get(node)?.handle(kind, info, bytes, (result) => resolve(result.slice()));
+      const isWatch = kind === PEER_KINDS.WATCH || kind === PEER_KINDS.FOLLOW;
+      const respond = (result: Uint8Array) => resolve(new Uint8Array(result));
+      if (isWatch) served.get(node)?.handle(kind, info, bytes, respond);
+      else at(node).handleCall(kind, info, bytes, respond);
     });
-  };
   for (const id of NODES) {
     const { open } = await shards.startOnDisk(id);
     const hears = (node: number) => !shards.cut(id, node) && !shards.cut(node, id);
@@ -58,11 +59,11 @@ async function given() {
         return hears(node) ? result : { failed: "unanswered" } as const;
       },
     };
-    const log = () => {};
+    const log = (line: string) => void lines.push(line);
     const nodesOf = () => undefined;
-    const replicas = new Replicas({ groupCount: 1, peers, clock, zone: "", nodesOf, log });
-    const others = { replicas, peers, clock, random, log };
-    const groups = new NodeGroups(runningOf(open.shard), () => undefined, others);
+    const replicas = new Replicas({ peers, clock, zone: "", nodesOf, log });
+    const others = { replicas, peers, clock, random };
+    const groups = new NodeGroups(runningOf(open.shard), () => undefined, log, others);
     own.set(id, groups);
     served.set(id, new ServedWatches(groups, 1, clock, fanOutOf(clock), () => {}));
   }
@@ -82,7 +83,7 @@ async function given() {
     for (const one of [...own.values(), ...served.values()]) one.close();
     await shards.stop();
   };
-  return { shards, clock, at, read, followers, stop };
+  return { shards, clock, at, read, answerCall, lines, followers, stop };
 }
 
 /** Lets the disk of a node hang, so that it lacks an append that the others have. */
@@ -116,7 +117,9 @@ Deno.test("live readers on a node whose disk hangs hear of what the others have"
   const { incarnation } = shards.leader.group.state.streams.get(KEY) ?? assert.fail();
   const heard: LiveEvent[] = [];
   const watcher: Watcher = (event) => void heard.push(event);
-  const facts = await clock.until(Promise.resolve(at(slow).watch(0, KEY, incarnation, watcher)));
+  const facts = await clock.until(
+    Promise.resolve(watchThrough(at(slow), 0, KEY, incarnation, watcher)),
+  );
   assert.equal(facts?.tail, 3);
   await shards.submit(appendOf(KEY, "er"));
   await clock.run(100);
@@ -143,7 +146,7 @@ Deno.test("a node that doesn't reach the leader reads from another one, and name
 });
 
 Deno.test("a node that reaches no other says so, instead of old data", async () => {
-  const { shards, clock, at, read, followers, stop } = await given();
+  const { shards, clock, read, answerCall, followers, stop } = await given();
   const [lone = 0] = followers();
   shards.cut = (from, to) => from === lone || to === lone;
   await clock.run(3_000);
@@ -153,12 +156,47 @@ Deno.test("a node that reaches no other says so, instead of old data", async () 
     serves: false,
     leads: false,
   });
-  const asked = { question: "plan_stretch", fields: { session: 1 } };
+  const asked = joined(encodeQuestion(0, "plan_stretch", { session: 1 }));
   const refused = decodeQuestionResult(
     "plan_stretch",
-    await at(lone).ask(0, "here", asked) as Uint8Array,
+    await answerCall(9, lone, PEER_KINDS.QUESTION, asked),
   );
   assert.deepEqual(refused, { unavailable: "not_leader" });
+  await stop();
+});
+
+Deno.test("handleCall() sends nothing on, says who leads, and refuses what it can't read", async () => {
+  const { shards, answerCall, lines, followers, stop } = await given();
+  const [follower = 0] = followers(), { id, member, group } = shards.leader;
+  const call = async (node: number, kind: number, bytes: Uint8Array) =>
+    decodeResult(await answerCall(9, node, kind, bytes));
+  const bytes = joined(encodeSubmit(0, appendOf(KEY, "x"))), { index } = group.state;
+  const notLeader = { unavailable: "not_leader" };
+  assert.deepEqual(await call(follower, PEER_KINDS.SUBMIT, bytes), {
+    ...notLeader,
+    leader: member,
+  });
+  const refused = [
+    call(id, PEER_KINDS.SUBMIT, bytes.subarray(0, 9)),
+    call(id, PEER_KINDS.SUBMIT, joined(encodeSubmit(1, appendOf(KEY, "x")))),
+    call(id, PEER_KINDS.SUBMIT, joined(encodeSubmit(0, { type: "use_version", version: 25 }))),
+    call(id, PEER_KINDS.QUESTION, bytes),
+  ];
+  assert.deepEqual(await Promise.all(refused), Array(4).fill(notLeader));
+  await shards.clock.run(100);
+  assert.deepEqual([lines.length, group.state.index], [4, index]);
+  await stop();
+});
+
+Deno.test("an owner publishes the leader that its replica hears, and none once it is cut off", async () => {
+  const { shards, clock, followers, stop } = await given();
+  const published = () => NODES.map((id) => shards.at(id).open.shard.leaders.nodeOf(0, 0));
+  const { id } = shards.leader, [lone = 0] = followers();
+  await clock.run(20);
+  assert.deepEqual(published(), [id, id, id]);
+  shards.cut = (from, to) => from === lone || to === lone;
+  await clock.run(1_200);
+  assert.deepEqual(published(), NODES.map((node) => node === lone ? NO_NODE : id));
   await stop();
 });
 
@@ -166,7 +204,7 @@ Deno.test("NodeGroups doesn't mix up equal reads of two groups, such as a fork's
   const running = { shard: { groupCount: 4, owns: () => false } } as unknown as RunningShard;
   const read = (group: number, _request: ReadRequest): Promise<ReadResult> =>
     Promise.resolve({ refused: `group ${group}` } as unknown as ReadResult);
-  const groups = new NodeGroups(running, () => ({ read }) as unknown as Mailbox);
+  const groups = new NodeGroups(running, () => ({ read }) as unknown as Mailbox, assert.fail);
   const request = { key: "demo/a", from: "now", maxBytes: 0, touch: false } as const;
   const results = await Promise.all([1, 1, 2, 3].map((group) => groups.read(group, request)));
   assert.deepEqual(results.map((result) => "refused" in result && result.refused), [
@@ -189,7 +227,7 @@ Deno.test("NodeGroups passes heartbeats to each shard with groups once", () => {
     return { passHeartbeats: () => taken.push(name) } as unknown as Mailbox;
   });
   const running = { shard } as unknown as RunningShard;
-  const groups = new NodeGroups(running, (group) => mailboxes[group % 4]);
+  const groups = new NodeGroups(running, (group) => mailboxes[group % 4], assert.fail);
   for (let round = 0; round < 2; round++) {
     groups.receive(PEER_KINDS.HEARTBEATS, "1.a", new Uint8Array(0));
   }

@@ -4,8 +4,7 @@
  * @module
  */
 
-import { type Group, SILENT_MS_MAX } from "../../group/mod.ts";
-import { FITNESS } from "../../peer/mod.ts";
+import type { Group } from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import type { Shard } from "../shard.ts";
 
@@ -23,11 +22,7 @@ export interface ReplicaFacts {
 export function replicaWithLeader(shard: Shard, group: number): Group | undefined {
   if (!shard.owns(group)) return undefined;
   const replica = shard.group(group);
-  // A leader needs no further check, because it steps down by itself if it loses its majority.
-  if (replica.leads) return replica;
-  // Don't trust heartbeats on a bad link: small packets get through while entries are lost.
-  if (shard.fitness.has(FITNESS.network)) return undefined;
-  return replica.silentMs(shard.nowMs) <= SILENT_MS_MAX ? replica : undefined;
+  return replica.leads || shard.hearsLeader(replica, shard.nowMs) ? replica : undefined;
 }
 
 /** Whether there is a replica of the group that can serve reads. */

@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { MaybePromise, Unavailable } from "../../group/mod.ts";
+import type { Unavailable } from "../../group/mod.ts";
 import { BACKUP_QUESTIONS } from "../backups/questions.ts";
 import { COLD_QUESTIONS } from "../cold/questions.ts";
 import { COPY_QUESTIONS } from "../copies/questions.ts";
@@ -21,33 +21,7 @@ import { LARGE_BODY_QUESTIONS } from "../streams/large_body_questions.ts";
 import { STREAM_QUESTIONS } from "../streams/questions.ts";
 import { READ_QUESTIONS } from "../streams/read_questions.ts";
 import { SUBSCRIPTION_QUESTIONS } from "../subscriptions/questions.ts";
-import { serves } from "./own_replicas.ts";
 import { joinQuestions, type Question } from "./question.ts";
-import { encodeValue } from "./sent_values.ts";
-
-const NOT_HERE: Unavailable = { unavailable: "not_leader" };
-
-/**
- * Dispatches the questions that arrive from other nodes. It is defined in this file because it
- * has to look them up in the table of all questions.
- */
-const RELAY_QUESTIONS = {
-  /** Another node's question to any replica. The result is sent back. */
-  here: {
-    handle(
-      running: RunningShard,
-      group: number,
-      { question, fields }: { question: string; fields: unknown },
-    ): MaybePromise<Uint8Array> {
-      const row = questionOf(question);
-      if (row === undefined || !serves(running.shard, group)) return encodeValue(NOT_HERE);
-      const pack = row.sent?.pack ?? ((result: unknown) => result);
-      const result = row.handle(running, group, fields);
-      if (!(result instanceof Promise)) return encodeValue(pack(result));
-      return result.then((result) => encodeValue(pack(result)));
-    },
-  },
-} as const;
 
 /** All questions, by name. The names are part of the protocol between nodes. */
 export const QUESTIONS = joinQuestions(
@@ -64,7 +38,6 @@ export const QUESTIONS = joinQuestions(
   LOAD_QUESTIONS,
   NODE_QUESTIONS,
   SIGNAL_QUESTIONS,
-  RELAY_QUESTIONS,
 );
 
 type Questions = typeof QUESTIONS;

@@ -86,11 +86,9 @@ Deno.test("the checkers find a cluster that adds rejected commands to a log", as
 
 Deno.test("the checkers find a cluster with live readers that wait forever for a leader", async () => {
   const onGroup = (group: Group) => {
-    const { watch } = group;
-    group.watch = (key, incarnation, watcher) =>
-      watch.call(group, key, incarnation, (event) => {
-        if (!event.ended) watcher(event);
-      });
+    const { read } = group;
+    group.read = (request, complete, watcher) =>
+      read.call(group, request, complete, watcher && ((event) => event.ended || watcher(event)));
   };
   const plan = onlyFaults("isolate", "isolate", "isolate", "isolate", "isolate", "isolate");
   const found = await noticed({ plan, onGroup }, 2);

@@ -354,7 +354,25 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const { since } = stream;
     const place = since === undefined ? {} : { since, omitBytes: true };
     const asked = { key, from: "now", ...place, maxBytes: 0, touch } as const;
-    const result = await this.#readInTurn(stream, () => streams.read(asked));
+    const result = await this.#readInTurn(
+      stream,
+      () => isAllowed ? streams.readLive(asked) : streams.read(asked),
+    );
+    try {
+      await this.#begin(stream, result, isAllowed, touch);
+    } finally {
+      result.feed?.cancel();
+    }
+  }
+
+  /** Continues {@linkcode #open} with the result of its read. */
+  async #begin(
+    stream: FollowedStream,
+    result: Found,
+    isAllowed: boolean,
+    touch: boolean,
+  ): Promise<void> {
+    const { key, since } = stream, { streams } = this.#context;
     this.#gone.delete(stream);
     if (!this.#wants(stream)) return;
     if (!isAllowed) {

@@ -1,16 +1,26 @@
 import assert from "node:assert/strict";
-import type { LiveEvent, Watcher } from "../group/mod.ts";
-import type { StreamFacts } from "../stream/mod.ts";
+import {
+  bucketWatch,
+  type LiveEvent,
+  NO_LEADER,
+  type ReadRequest,
+  type ReadResult,
+  watchedFrom,
+  type Watcher,
+} from "../group/mod.ts";
 import { sliceOf } from "../stream/mod.ts";
 import { textOf } from "../tests/fixtures/commands.ts";
 import { factsOf } from "../tests/fixtures/facts.ts";
 import { fanOutOf, RecordingReader } from "../tests/fixtures/fan_out.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import type { FanOut } from "./mod.ts";
-import type { GroupAccess } from "./group_access.ts";
-import { type Feed, Feeds } from "./feed.ts";
+import { Feed } from "./feed.ts";
+import { Feeds } from "./feeds.ts";
 
 const FACTS = factsOf();
+
+const WATCHED = watchedFrom(FACTS), GONE = { refused: "stream_not_found" } as const;
+const READ = { key: "demo/a", from: 3, maxBytes: 100, touch: true } as const;
 
 const ENDED: LiveEvent = { from: 3, to: 3, slices: [], closed: false, ended: true };
 
@@ -19,21 +29,26 @@ class Owner {
   readonly near: boolean;
   readonly watchers: Watcher[] = [];
   readonly unwatched: Watcher[] = [];
-  readonly answers: PromiseWithResolvers<StreamFacts | undefined>[] = [];
+  readonly answers: PromiseWithResolvers<ReadResult>[] = [];
   readonly feeds: Feeds;
-  readonly fanOut: FanOut = fanOutOf(new SimClock());
+  readonly clock = new SimClock();
+  readonly fanOut: FanOut = fanOutOf(this.clock);
+  facts = FACTS;
+  reads = 0;
   continues = false;
 
   /** @param near whether the owner is on the same shard and answers immediately */
   constructor(near = true) {
     this.near = near;
-    this.feeds = new Feeds(this as unknown as GroupAccess, this.fanOut); // the parts that feeds use
+    this.feeds = new Feeds(this, this.fanOut);
   }
 
-  watch(_group: number, _key: string, _incarnation: string, watcher: Watcher) {
+  read(_group: number, _request: ReadRequest, watcher?: Watcher) {
+    this.reads++;
+    if (watcher === undefined) return GONE;
     this.watchers.push(watcher);
-    if (this.near) return FACTS;
-    const result = Promise.withResolvers<StreamFacts | undefined>();
+    if (this.near) return watchedFrom(this.facts);
+    const result = Promise.withResolvers<ReadResult>();
     this.answers.push(result);
     return result.promise;
   }
@@ -44,7 +59,7 @@ class Owner {
 
   async open(incarnation = "i"): Promise<Feed> {
     const feed = await this.feeds.open(0, "demo/a", incarnation);
-    assert.ok(feed !== undefined);
+    assert.ok(feed instanceof Feed);
     return feed;
   }
 
@@ -75,27 +90,27 @@ Deno.test("Feeds.open() watches a stream once, however many read it", async () =
   const other = await owner.open("another incarnation");
   assert.notEqual(other, first);
   assert.equal(owner.watchers.length, 2);
-  assert.equal(owner.feeds.size, 2);
+  assert.equal(await owner.open("another incarnation"), other);
 });
 
 Deno.test("Feeds.open() watches once when the owner takes its time to answer", async () => {
   const owner = new Owner(false);
   const opening = [owner.open(), owner.open()];
-  owner.answers[0]?.resolve(FACTS);
+  owner.answers[0]?.resolve(WATCHED);
   const [first, second] = await Promise.all(opening);
   assert.equal(first, second);
   assert.equal(await owner.open(), first);
   assert.equal(owner.watchers.length, 1);
 });
 
-Deno.test("Feeds.open() answers undefined when the incarnation is not there, and asks again", async () => {
+Deno.test("Feeds.open() says why when the incarnation is not there, and asks again", async () => {
   const owner = new Owner(false);
   const opening = owner.feeds.open(0, "demo/a", "i");
-  owner.answers[0]?.resolve(undefined);
-  assert.equal(await opening, undefined);
+  owner.answers[0]?.resolve(GONE);
+  assert.equal(await opening, GONE);
   assert.equal(owner.feeds.size, 0);
   const again = owner.open();
-  owner.answers[1]?.resolve(FACTS);
+  owner.answers[1]?.resolve(WATCHED);
   assert.ok(await again);
 });
 
@@ -118,26 +133,29 @@ Deno.test("a Feed keeps what comes before the owner's answer", async () => {
   const owner = new Owner(false);
   const opening = owner.open();
   owner.tell(3, "early", { closed: true });
-  owner.answers[0]?.resolve(FACTS);
+  owner.answers[0]?.resolve(WATCHED);
   const feed = await opening;
   assert.deepEqual([feed.position, feed.closed, feed.ended], [8, true, false]);
   const ended = new Owner(false);
   const over = ended.open();
   ended.watchers[0]?.(ENDED);
-  ended.answers[0]?.resolve(FACTS);
+  ended.answers[0]?.resolve(WATCHED);
   assert.equal((await over).ended, true);
   assert.equal(ended.feeds.size, 0);
 });
 
-Deno.test("a Feed stops watching when its last reader leaves", async () => {
+Deno.test("a Feed stops watching within a second after its last reader has left", async () => {
   const owner = new Owner();
   const [feed] = [await owner.open(), await owner.open()];
   const [one, other] = [new RecordingReader(feed).seat, new RecordingReader(feed).seat];
   feed.remove(one);
+  await owner.clock.run(5_000);
   assert.deepEqual([owner.unwatched.length, owner.feeds.size], [0, 1]);
   feed.remove(other);
   feed.remove(other);
+  await owner.clock.run(1_000);
   assert.deepEqual(owner.unwatched, owner.watchers);
+  assert.equal(await owner.clock.step(), false, "no timer is left");
   assert.equal(owner.feeds.size, 0);
   assert.notEqual(await owner.open(), feed);
 });
@@ -146,15 +164,17 @@ Deno.test("a Feed goes on watching when somebody who asked for it has yet to rea
   for (const near of [true, false]) {
     const owner = new Owner(near);
     const opening = [owner.open(), owner.open()];
-    owner.answers[0]?.resolve(FACTS);
+    owner.answers[0]?.resolve(WATCHED);
     const [feed] = await Promise.all(opening);
     assert.ok(feed !== undefined);
     feed.remove(new RecordingReader(feed).seat);
+    await owner.clock.run(5_000);
     const slow = new RecordingReader(feed);
     owner.tell(3, "new");
     assert.deepEqual(slow.told, ["3-6 new"]);
     assert.deepEqual(owner.unwatched, []);
     feed.remove(slow.seat);
+    await owner.clock.run(1_000);
     assert.equal(owner.unwatched.length, 1);
   }
 });
@@ -235,11 +255,13 @@ Deno.test("a batch has no bytes when there were too many to send along", async (
 Deno.test("cancel() gives up a watch that nobody else waits for", async () => {
   const owner = new Owner(false);
   const [one, other] = [owner.open(), owner.open()];
-  owner.answers[0]?.resolve(FACTS);
+  owner.answers[0]?.resolve(WATCHED);
   const feed = await one;
   feed.cancel();
+  await owner.clock.run(5_000);
   assert.equal(owner.unwatched.length, 0, "another one is on its way");
   (await other).cancel();
+  await owner.clock.run(1_000);
   assert.deepEqual(owner.unwatched, owner.watchers);
 });
 
@@ -257,15 +279,15 @@ async function resumed() {
   const owner = new Owner(false);
   owner.continues = true;
   const opening = owner.open();
-  owner.answers[0]?.resolve(FACTS);
+  owner.answers[0]?.resolve(WATCHED);
   const feed = await opening;
   const reader = new RecordingReader(feed);
   owner.tell(FACTS.tail, "abc");
   const at = FACTS.tail + 3;
   owner.tell(at, "", { ended: true, lost: true });
   assert.equal(owner.watchers.length, 2);
-  const result = async (facts: StreamFacts | undefined) => {
-    owner.answers[1]?.resolve(facts);
+  const result = async (found: ReadResult) => {
+    owner.answers[1]?.resolve(found);
     await owner.answers[1]?.promise;
     await Promise.resolve();
     owner.fanOut.drain();
@@ -276,7 +298,7 @@ async function resumed() {
 Deno.test("Feeds continues on another node if this one can no longer tell", async () => {
   const { owner, reader, at, answer } = await resumed();
   owner.tell(at + 2, "f");
-  await answer({ ...FACTS, tail: at + 2 });
+  await answer(watchedFrom({ ...FACTS, tail: at + 2 }));
   owner.tell(at + 3, "g");
   assert.deepEqual(reader.told, [
     `${at - 3}-${at} abc`,
@@ -288,23 +310,81 @@ Deno.test("Feeds continues on another node if this one can no longer tell", asyn
 
 Deno.test("Feeds tells readers nothing if they have missed nothing", async () => {
   const { owner, feed, reader, at, answer } = await resumed();
-  await answer({ ...FACTS, tail: at });
+  await answer(watchedFrom({ ...FACTS, tail: at }));
   assert.equal(reader.told.length, 1);
   assert.equal(await owner.open(), feed, "later readers share it");
 });
 
-Deno.test("Feeds ends reads if no node can tell, or messages were lost", async () => {
-  for (const facts of [undefined, FACTS]) {
-    const { feed, reader, answer } = await resumed();
-    await answer(facts);
+Deno.test("Feeds ends reads if no node can tell, messages were lost, or the stream is gone", async () => {
+  for (const result of [NO_LEADER, WATCHED, GONE]) {
+    const { owner, feed, reader, answer } = await resumed();
+    await answer(result);
     assert.equal(reader.told.at(-1), "end");
-    assert.deepEqual([feed.ended, feed.lost], [true, true]);
+    assert.deepEqual([feed.ended, feed.lost], [true, result !== GONE]);
+    assert.deepEqual([owner.unwatched.length, owner.feeds.size], [1, 0]);
   }
 });
 
 Deno.test("Feeds ends a new watch if all readers have left in the meantime", async () => {
   const { owner, feed, reader, at, answer } = await resumed();
   feed.remove(reader.seat);
-  await answer({ ...FACTS, tail: at });
-  assert.equal(owner.unwatched.length, 2);
+  await owner.clock.run(1_000);
+  await answer(watchedFrom({ ...FACTS, tail: at }));
+  assert.deepEqual([owner.unwatched.length, owner.feeds.size], [2, 0]);
+});
+
+Deno.test("Feeds resumes no watch without readers, and none for the new streams of a bucket", async () => {
+  for (const key of ["demo/a", bucketWatch("demo")]) {
+    const owner = new Owner();
+    owner.continues = true;
+    const feed = await owner.feeds.open(0, key, "i");
+    assert.ok(feed instanceof Feed);
+    if (key === "demo/a") feed.cancel();
+    owner.watchers[0]?.({ ...ENDED, lost: true });
+    assert.deepEqual([feed.lost, owner.watchers.length, owner.feeds.size], [true, 1, 0]);
+  }
+});
+
+Deno.test("a long-poll that comes back finds its feed, and still reads for itself", async () => {
+  const owner = new Owner();
+  const { feed } = await owner.feeds.read(0, READ);
+  feed?.cancel();
+  for (let poll = 1; poll <= 10; poll++) {
+    await owner.clock.run(450);
+    assert.equal(await owner.feeds.read(0, READ), GONE, "whatever the feed knows");
+    assert.equal(owner.feeds.find(READ.key, FACTS.incarnation, true), feed);
+    feed?.cancel();
+  }
+  assert.deepEqual([owner.reads, owner.watchers.length, owner.unwatched], [11, 1, []]);
+});
+
+Deno.test("a feed without readers extends no TTL", async () => {
+  for (const touch of [true, false]) {
+    const owner = new Owner();
+    owner.facts = { ...FACTS, ttlSeconds: 1 };
+    (await owner.feeds.read(0, { ...READ, touch })).feed?.cancel();
+    assert.equal(owner.unwatched.length, touch ? 1 : 0);
+  }
+});
+
+Deno.test("feeds without readers only take spare memory, and close() ends them", async () => {
+  const owner = new Owner();
+  owner.feeds.spareReaders = () => 2;
+  for (const id of "abc") {
+    (await owner.feeds.read(0, { ...READ, key: `demo/${id}` })).feed?.cancel();
+  }
+  assert.deepEqual(owner.unwatched, owner.watchers.slice(0, 1));
+  owner.feeds.close();
+  assert.deepEqual(owner.unwatched, owner.watchers);
+  assert.equal(await owner.clock.step(), false, "no timer is left");
+});
+
+Deno.test("of a crowd's reads only one watches, and a watch beside it is ended", async () => {
+  const owner = new Owner(false);
+  const [first] = Array.from({ length: 100 }, () => owner.feeds.read(0, READ));
+  const opening = owner.open(FACTS.incarnation);
+  assert.equal(owner.watchers.length, 2, "open() doesn't wait for a read, which may be slow");
+  for (const { resolve } of owner.answers) resolve(WATCHED);
+  assert.equal((await first)?.feed, await opening);
+  assert.deepEqual(owner.unwatched, owner.watchers.slice(1));
 });

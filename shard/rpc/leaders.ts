@@ -1,0 +1,75 @@
+/**
+ * Which node leads each group, as a hint that saves a command the way to this node's own replica.
+ *
+ * The owners of the groups publish what their replicas know, in memory that all shards of the node
+ * share. Each shard also learns from the results of its own requests. What it has learned overrides
+ * the table for a short time, or until the table changes. A group without a replica on this node
+ * has no entry, so its leader is only learned.
+ *
+ * @module
+ */
+
+import type { MemberId } from "../../raft/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+
+/** How long a shard relies on what it has learned. A replica elsewhere is asked again as often. */
+export const LEARNED_MS_MAX = 500;
+
+/** The node id that stands for an unknown leader. Real ids begin at 1. */
+export const NO_NODE = 0;
+
+/** The node of a leader, or {@linkcode NO_NODE}. */
+export function leaderNode(leader: MemberId | undefined): number {
+  const node = leader === undefined ? NO_NODE : nodeOf(leader);
+  return node > 0 ? node : NO_NODE;
+}
+
+/** Creates the table that the shards of a node share: a node id for each group. */
+export function sharedLeaders(groupCount: number): Uint32Array {
+  return new Uint32Array(new SharedArrayBuffer(groupCount * Uint32Array.BYTES_PER_ELEMENT));
+}
+
+interface Learned {
+  readonly node: number;
+  /** What the table said at the time. */
+  readonly published: number;
+  readonly atMs: number;
+}
+
+/** One shard's view of the leaders. */
+export class Leaders {
+  readonly #table: Uint32Array;
+  /** By group. */
+  readonly #learned: (Learned | undefined)[];
+
+  /** @param table from {@linkcode sharedLeaders} */
+  constructor(table: Uint32Array) {
+    this.#table = table;
+    this.#learned = Array.from(table, () => undefined);
+  }
+
+  /** Tells all shards who leads a group. Only the group's owner may call this. */
+  publish(group: number, leader: MemberId | undefined): void {
+    const node = leaderNode(leader);
+    // A write would take the cache line away from the other cores.
+    if (Atomics.load(this.#table, group) !== node) Atomics.store(this.#table, group, node);
+  }
+
+  /** The node that probably leads a group, or {@linkcode NO_NODE}. */
+  nodeOf(group: number, nowMs: number): number {
+    const published = Atomics.load(this.#table, group), learned = this.#learned[group];
+    const isNewer = learned?.published === published && nowMs - learned.atMs < LEARNED_MS_MAX;
+    return isNewer ? learned.node : published;
+  }
+
+  /** Records that a node has replied as the leader. */
+  confirm(group: number, node: number, nowMs: number): void {
+    const published = Atomics.load(this.#table, group);
+    this.#learned[group] = node === published ? undefined : { node, published, atMs: nowMs };
+  }
+
+  /** Records that a node has refused to lead, or that a call to it has failed. */
+  doubt(group: number, node: number, nowMs: number): void {
+    if (this.nodeOf(group, nowMs) === node) this.confirm(group, NO_NODE, nowMs);
+  }
+}
