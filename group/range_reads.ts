@@ -68,8 +68,10 @@ export interface PublishedSnapshot {
 
 /** A range read that has begun. */
 export interface RangeReadStart {
-  /** Id of the range read in its group on this node. */
+  /** Id of the range read in its replica. */
   readonly session: number;
+  /** The replica's node, if that is another one. Questions about the range read must include it. */
+  readonly sessionNode?: number | undefined;
   /**
    * The stream's metadata when the range read began. The range read returns the messages from
    * `facts.earliest` to `facts.tail`, unless the request asked for only a part.

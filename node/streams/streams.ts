@@ -345,6 +345,7 @@ export class RangeRead {
   }
 
   #ask<Q extends "next_stretch" | "renew_bootstrap" | "end_bootstrap">(question: Q) {
-    return this.#access.ask(this.#group, question, { session: this.#start.session });
+    const { session, sessionNode } = this.#start, fields = { session, sessionNode };
+    return this.#access.ask(this.#group, question, fields);
   }
 }

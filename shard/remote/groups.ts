@@ -4,6 +4,7 @@ import {
   isUnavailable,
   NO_LEADER,
   type RangeReadBroken,
+  type RangeReadStart,
   type ReadRequest,
   type ReadResult,
   sourceOfNode,
@@ -15,7 +16,7 @@ import type { StretchReads } from "../cold/stretch_reads.ts";
 import type { ColdReads } from "../cold/reads.ts";
 import type { Peers } from "../rpc/peers.ts";
 import type { FieldsOf, QuestionName, ResultOf } from "../rpc/questions.ts";
-import { readNameOf, SharedReads } from "../rpc/shared_reads.ts";
+import { readNameOf, sharedReads } from "../rpc/shared_reads.ts";
 import { Semaphore } from "../semaphore.ts";
 import { SENT_BYTES_MAX } from "../streams/read_questions.ts";
 import { Replicas } from "./replicas.ts";
@@ -36,13 +37,6 @@ const FIRST_BYTES = 128 << 10;
  * from their node.
  */
 const READS_WAITING_MAX = 8_192;
-/** The first id for remote range reads. It is above all ids of local ones. */
-const SESSION_MIN = 2 ** 40;
-/**
- * A range read on another node is forgotten after this long without use, because that node has
- * ended it by then.
- */
-const SESSION_MS_MAX = 120_000;
 
 const OVERLOADED: Unavailable = { unavailable: "overloaded" };
 /**
@@ -68,11 +62,9 @@ export interface ObjectReads {
   readonly stretches: Pick<StretchReads, "complete">;
 }
 
-/** A range read on another node. */
-interface RemoteRangeRead {
-  readonly node: number;
-  readonly session: number;
-  usedMs: number;
+/** Returns the node of the range read that a question continues, if that is another node. */
+export function sessionNodeOf(fields: unknown): number | undefined {
+  return (fields as Partial<RangeReadStart>).sessionNode;
 }
 
 /**
@@ -83,11 +75,9 @@ export class RemoteGroups {
   readonly replicas: Replicas;
   readonly #options: RemoteGroupsOptions;
   readonly watches: RemoteWatches;
-  readonly #reads = new SharedReads();
+  readonly #reads = sharedReads();
   readonly #readLimits = new Map<number, Semaphore>();
-  readonly #sessions = new Map<number, RemoteRangeRead>();
   readonly #closing = new AbortController();
-  #nextSession = SESSION_MIN;
 
   constructor(options: RemoteGroupsOptions) {
     this.replicas = options.replicas;
@@ -100,7 +90,7 @@ export class RemoteGroups {
 
   /** Reads one stream from a replica on another node. */
   read(group: number, request: ReadRequest): Promise<ReadResult> {
-    return this.#reads.read(readNameOf(group, request), () => this.#read(group, request));
+    return this.#reads.run(readNameOf(group, request), () => this.#read(group, request));
   }
 
   /** Asks a replica on another node. Only for questions that any replica can handle. */
@@ -109,8 +99,16 @@ export class RemoteGroups {
     question: Q,
     fields: FieldsOf<Q>,
   ): Promise<ResultOf<Q> | Unavailable> {
-    const id = (fields as { readonly session?: number }).session;
-    if (id !== undefined) return await this.#continue(group, question, id);
+    const { session, sessionNode: node } = fields as Partial<RangeReadStart>;
+    if (session !== undefined) {
+      // A range read stays on its node. Without one, it began on this node's replica.
+      if (node === undefined) return NO_LEADER;
+      if (question === "next_stretch") {
+        return await this.#nextStretch(group, node, session) as ResultOf<Q>;
+      }
+      return await this.replicas.ask(node, group, question, { session } as FieldsOf<Q>) ??
+        NO_LEADER;
+    }
     if (question === "fetch") {
       return await this.#fetch(group, fields as FieldsOf<"fetch">) as ResultOf<Q>;
     }
@@ -121,11 +119,6 @@ export class RemoteGroups {
       ) as ResultOf<Q>;
     }
     return await this.#ask(group, (node) => this.replicas.ask(node, group, question, fields));
-  }
-
-  /** Whether a question's fields refer to a range read that runs on another node. */
-  hasSession(fields: unknown): boolean {
-    return ((fields as { readonly session?: number }).session ?? 0) >= SESSION_MIN;
   }
 
   /** Ends everything in progress. */
@@ -197,11 +190,12 @@ export class RemoteGroups {
     if (node === undefined || this.#closing.signal.aborted) return NO_LEADER;
     const result = await askNode(node);
     const isStopping = isUnavailable(result) && result.unavailable === "stopping";
-    if (result !== undefined && !isStopping && !isLeaderless(result)) {
-      return this.#adopt(node, result);
+    if (result === undefined || isStopping || isLeaderless(result)) {
+      this.replicas.forget(group, node);
+      return NO_LEADER;
     }
-    this.replicas.forget(group, node);
-    return NO_LEADER;
+    const { bootstrap } = result as { readonly bootstrap?: RangeReadStart };
+    return bootstrap ? { ...result, bootstrap: { ...bootstrap, sessionNode: node } } : result;
   }
 
   async #limited<T>(
@@ -210,62 +204,20 @@ export class RemoteGroups {
     work: () => Promise<T>,
   ): Promise<T | Unavailable> {
     if (bytes === 0) return await work();
-    let room = this.#readLimits.get(node);
-    if (room === undefined) {
-      room = new Semaphore(READ_BYTES_MAX, READS_WAITING_MAX);
-      this.#readLimits.set(node, room);
-    }
+    const { signal } = this.#closing;
+    const room = this.#readLimits.getOrInsertComputed(
+      node,
+      () => new Semaphore(READ_BYTES_MAX, READS_WAITING_MAX),
+    );
     if (room.isFull) return OVERLOADED;
-    if (!room.tryAcquire(bytes)) {
-      try {
-        await room.acquire(bytes, this.#closing.signal);
-      } catch {
-        return NO_LEADER;
-      }
-    }
-    try {
-      return await work();
-    } finally {
-      room.release(bytes);
-    }
-  }
-
-  /** Gives a range read that began on another node a new id, which is unique on this node. */
-  #adopt<T>(node: number, result: T): T {
-    const { bootstrap } = result as { readonly bootstrap?: { readonly session: number } };
-    if (bootstrap === undefined) return result;
-    const nowMs = this.#options.clock.monotonicMs();
-    for (const [id, { usedMs }] of this.#sessions) {
-      if (nowMs - usedMs < SESSION_MS_MAX) break;
-      this.#sessions.delete(id);
-    }
-    const session = this.#nextSession++;
-    this.#sessions.set(session, { node, session: bootstrap.session, usedMs: nowMs });
-    return { ...result, bootstrap: { ...bootstrap, session } };
-  }
-
-  /** Continues a range read on the node where it began. */
-  async #continue<Q extends QuestionName>(
-    group: number,
-    question: Q,
-    id: number,
-  ): Promise<ResultOf<Q> | Unavailable> {
-    const found = this.#sessions.get(id);
-    if (found === undefined) return NO_LEADER;
-    const { node, session } = found;
-    // Reinsert the session, to keep the map in order of last use.
-    this.#sessions.delete(id);
-    if (question !== "end_bootstrap") {
-      found.usedMs = this.#options.clock.monotonicMs();
-      this.#sessions.set(id, found);
-    }
-    if (question === "next_stretch") return await this.#nextStretch(group, found) as ResultOf<Q>;
-    return await this.replicas.ask(node, group, question, { session } as FieldsOf<Q>) ?? NO_LEADER;
+    // A call never rejects, so the node must be stopping.
+    return await room.run(signal, work, bytes).catch(() => NO_LEADER);
   }
 
   async #nextStretch(
     group: number,
-    { node, session }: RemoteRangeRead,
+    node: number,
+    session: number,
   ): Promise<ResultOf<"next_stretch"> | Unavailable> {
     const objects = this.#options.objects?.();
     // Each stretch can only be requested once. So if this node may be unable to read

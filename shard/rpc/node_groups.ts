@@ -15,7 +15,7 @@ import type { MemberId } from "../../raft/mod.ts";
 import { memberOf } from "../../storage/member.ts";
 import type { Command, StreamKey } from "../../stream/mod.ts";
 import { groupOfRequest } from "../cold/requests.ts";
-import { RemoteGroups, type RemoteGroupsOptions } from "../remote/groups.ts";
+import { RemoteGroups, type RemoteGroupsOptions, sessionNodeOf } from "../remote/groups.ts";
 import { groupOfTransfer } from "../replication/raft_snapshot_transfer.ts";
 import type { RunningShard } from "../running_shard.ts";
 import type { Shard } from "../shard.ts";
@@ -32,7 +32,7 @@ import { replicaWithLeader, serves } from "./own_replicas.ts";
 import { PEER_KINDS } from "./peers.ts";
 import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 import { encodeValue } from "./sent_values.ts";
-import { readNameOf, SharedReads } from "./shared_reads.ts";
+import { readNameOf, sharedReads } from "./shared_reads.ts";
 
 /**
  * The calls from other nodes that only the addressed group can decode, by message kind. Each row
@@ -63,7 +63,7 @@ export class NodeGroups implements ServedGroups {
   readonly #ownerOf: (group: number) => Mailbox | undefined;
   readonly #remote: RemoteGroups | undefined;
   readonly #log: LogLine;
-  readonly #reads = new SharedReads();
+  readonly #reads = sharedReads();
   /** The mailboxes of all other shards with groups. */
   #owners: ReadonlySet<Mailbox | undefined> | undefined;
 
@@ -107,7 +107,7 @@ export class NodeGroups implements ServedGroups {
     const owner = this.#otherOwner(group);
     if (owner !== undefined) {
       if (watcher !== undefined) return owner.readAndWatch(group, request, watcher);
-      return this.#reads.read(readNameOf(group, request), () => owner.read(group, request));
+      return this.#reads.run(readNameOf(group, request), () => owner.read(group, request));
     }
     const remote = this.#remote, shard = this.#shard;
     if (remote === undefined) return shard.read(group, request, watcher);
@@ -149,7 +149,7 @@ export class NodeGroups implements ServedGroups {
     const remote = this.#remote;
     if (remote !== undefined && row?.sent !== undefined && row.by !== "node") {
       if (row.by === "replica") {
-        const isThere = remote.hasSession(fields) || !serves(this.#shard, group);
+        const isThere = sessionNodeOf(fields) !== undefined || !serves(this.#shard, group);
         if (isThere) return remote.ask(group, question, fields);
       } else if (replicaWithLeader(this.#shard, group) === undefined) {
         return remote.replicas.findLeader(group).then((leader) => ({

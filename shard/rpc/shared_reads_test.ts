@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import type { ReadResult } from "../../group/mod.ts";
-import { SharedReads } from "./shared_reads.ts";
+import { sharedReads } from "./shared_reads.ts";
 
 const NOT_FOUND: ReadResult = { refused: "stream_not_found" };
 const NO_LEADER: ReadResult = { unavailable: "no_leader" };
 
 function given() {
-  const reads = new SharedReads();
+  const reads = sharedReads();
   const asked: PromiseWithResolvers<ReadResult>[] = [];
   const read = (name = "a") =>
-    reads.read(name, () => {
+    reads.run(name, () => {
       const one = Promise.withResolvers<ReadResult>();
       asked.push(one);
       return one.promise;
