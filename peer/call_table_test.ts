@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { CallTable } from "./call_table.ts";
 
-Deno.test("a CallTable finds each call by its number, also after 2³² calls", () => {
+Deno.test("a CallTable finds each call by its number, also after 2³² calls", async () => {
   const steps = fc.array(fc.oneof(fc.constant("add"), fc.constant("add"), fc.nat()), {
     minLength: 1_000,
     maxLength: 3_000,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(0, 2 ** 31 - 300, 2 ** 32 - 300), steps, (first, steps) => {
       const table = new CallTable<object>(first), model = new Map<number, object>();
       for (const step of steps) {
