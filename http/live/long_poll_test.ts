@@ -44,6 +44,21 @@ Deno.test("a long-poll returns when there is new data", async () => {
   await close();
 });
 
+Deno.test("a live read that doesn't wait leaves no watch that extends a TTL", async () => {
+  const { clock, ask, plane, close } = await givenPlane();
+  const { feeds } = plane.context.streams;
+  await ask("PUT", PATH, "abc", { "stream-ttl": "1" });
+  const asked = { "long-poll&offset=1": 200, "long-poll&offset=9": 400, "sse&offset=9": 400 };
+  for (const [query, status] of Object.entries(asked)) {
+    const response = await ask("GET", `${PATH}?live=${query}`);
+    await response.body?.cancel();
+    assert.deepEqual([response.status, feeds.size], [status, 0], query);
+  }
+  await clock.run(2_000);
+  assert.equal((await ask("HEAD", PATH)).status, 404);
+  await close();
+});
+
 Deno.test("a long-poll returns no data after its timeout", async () => {
   const { clock, ask, poll, close } = await withStream("abc");
   const long = poll("3");

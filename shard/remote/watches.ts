@@ -119,8 +119,13 @@ export class RemoteWatches {
   }
 
   #tell(watch: SharedWatch, event: LiveEvent): void {
-    const watchers = [...watch.watchers];
     if (event.from !== (watch.end?.tail ?? event.from)) event = LOST;
+    // The other node merges events, but a feed takes no data from the one that ends it.
+    if (event.ended && (event.to > event.from || event.closed)) {
+      this.#tell(watch, { ...event, ended: false, lost: false });
+      event = { ...event, from: event.to, slices: [], closed: false };
+    }
+    const watchers = [...watch.watchers];
     watch.end = { tail: event.to, closed: event.closed };
     if (event.ended) this.#end(watch);
     for (const watcher of watchers) watcher(event);

@@ -134,7 +134,7 @@ Deno.test("events are merged up to 30,000 bytes, and the last one has the close 
   await clock.run(10);
   assert.deepEqual(
     events.map(({ slices = [], closed, ended }) => [joinSlices(slices).length, closed, ended]),
-    [[30_000, false, false], [10, false, false], [50_000, true, true]],
+    [[30_000, false, false], [10, false, false], [50_000, true, false], [0, false, true]],
   );
   close();
 });
