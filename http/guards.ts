@@ -46,8 +46,7 @@ export function guard<Context extends SharedContext>(
   row: Handling<Context>,
   authenticated?: AuthResult,
 ): void {
-  const { variant } = row;
-  const action = variant?.isAsked(query, exchange.request.headers) ? variant : row;
+  const action = handlingOf(row, query, exchange.request.headers);
   exchange.operation = operationOf(action, query.live);
   const { gate } = context;
   const { access } = action;
@@ -75,6 +74,15 @@ export function guard<Context extends SharedContext>(
   const visitor = authenticated ?? gate.identify(headers, query.token);
   if (!(visitor instanceof Promise)) return judge(visitor);
   visitor.then(judge).catch((reason) => exchange.fail(reason));
+}
+
+/** Returns a row's variant if the request asks for it, and otherwise the row. */
+export function handlingOf<Context>(
+  row: Handling<Context>,
+  query: Query,
+  headers: HttpHeaders,
+): Handling<Context> {
+  return row.variant?.isAsked(query, headers) ? row.variant : row;
 }
 
 /** Returns the type under which metrics count a request. Long-polls and SSE are separate types. */

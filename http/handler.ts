@@ -5,12 +5,13 @@ import { consolePath } from "./console/mod.ts";
 import { Cors } from "./cors.ts";
 import { Exchange, type ExchangeServices, OPERATION } from "./exchange.ts";
 import { ForeignPages } from "./foreign_pages.ts";
-import { guard, operationOf } from "./guards.ts";
+import { guard, handlingOf, operationOf } from "./guards.ts";
+import { Lobby } from "./limits/lobby.ts";
 import { refuseItem } from "./multi_write/mod.ts";
 import type { HttpContext } from "./plane_context.ts";
 import { PublicCallers } from "./public_callers.ts";
 import { type Reply, respond, respondError } from "./reply.ts";
-import type { HttpRequest } from "./request.ts";
+import { type HttpRequest, pathOf } from "./request.ts";
 import { LoggedExchange, type RequestLog } from "./request_log.ts";
 import { actionOf, RouteCache, unsupported } from "./routes.ts";
 import type { Arrival } from "./transport/stalled_clients.ts";
@@ -73,25 +74,57 @@ export function createHandler(
   const routes = new RouteCache(
     settings.proxyAllow !== undefined && settings.proxyAllow.length > 0,
   );
-  return (request, arrival) => {
-    const { method } = request;
-    return new Promise((resolve) => {
-      const exchange = begin(request, method, resolve, arrival);
+  const refusalOfPage = (request: HttpRequest, arrival: Arrival | undefined) =>
+    arrival?.isEmbedded
+      ? pages?.refusalInApp(request, arrival.remoteAddr?.hostname)
+      : arrival && pages?.refusalOf(request, request.method);
+  const lobby = limiter && new Lobby({
+    ...context,
+    limiter,
+    streamOf: (request) => queuedStreamOf(routes, request),
+    handle({ request, arrival, credentials, startMs, resolve }, turn) {
+      const exchange = begin(request, request.method, resolve, arrival), { url } = request;
+      exchange.startMs = startMs;
+      exchange.turn = turn;
       try {
-        const { url } = request, pathStart = url.indexOf("/", SCHEME_LENGTH + 1);
-        const ofAddress = callers?.refusalOf(url.slice(pathStart), arrival);
-        if (ofAddress !== undefined) return exchange.reply(ofAddress);
-        if (method === "OPTIONS") return preflight(cors, exchange);
-        const refusal = arrival?.isEmbedded
-          ? pages?.refusalInApp(request, arrival.remoteAddr?.hostname)
-          : arrival && pages?.refusalOf(request, method);
-        if (refusal !== undefined) return exchange.reply(refusal);
-        dispatch(context, routes, exchange, url, pathStart);
+        dispatch(context, routes, exchange, url, pathStartOf(url), credentials);
       } catch (reason) {
         exchange.fail(reason);
       }
+    },
+  });
+  return (request, arrival) => {
+    const { method } = request;
+    return new Promise((resolve) => {
+      let exchange: Exchange | undefined;
+      try {
+        const { url } = request, pathStart = pathStartOf(url);
+        const refusal = callers?.refusalOf(url.slice(pathStart), arrival) ??
+          (method === "OPTIONS" ? undefined : refusalOfPage(request, arrival));
+        if (refusal === undefined && lobby?.takes(request, arrival, resolve)) return;
+        exchange = begin(request, method, resolve, arrival);
+        if (refusal !== undefined) return exchange.reply(refusal);
+        if (method === "OPTIONS") return preflight(cors, exchange);
+        dispatch(context, routes, exchange, url, pathStart);
+      } catch (reason) {
+        (exchange ?? begin(request, method, resolve, arrival)).fail(reason);
+      }
     });
   };
+}
+
+function pathStartOf(url: string): number {
+  return url.indexOf("/", SCHEME_LENGTH + 1);
+}
+
+/** Returns the stream of a request whose route uses the queue for writes, and otherwise nothing. */
+function queuedStreamOf(routes: RouteCache, request: HttpRequest): string | undefined {
+  const { url, method, headers } = request, queryStart = url.indexOf("?");
+  const query = queryStart < 0 ? EMPTY_QUERY : parseQuery(url.slice(queryStart));
+  const route = routes.of(pathOf(url));
+  if (typeof route === "string" || typeof query === "string") return undefined;
+  const row = actionOf(route, method);
+  return row && handlingOf(row, query, headers).usesWriteQueue ? route.key : undefined;
 }
 
 function preflight(cors: Cors, exchange: Exchange): void {

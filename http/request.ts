@@ -5,6 +5,8 @@
  * @module
  */
 
+import type { ErrorCode } from "../protocol/mod.ts";
+
 /** Headers of a request. Names are in lower case. */
 export type HttpHeaders = Pick<Headers, "get" | "has" | "keys">;
 
@@ -12,10 +14,10 @@ export type HttpHeaders = Pick<Headers, "get" | "has" | "keys">;
 export interface HttpRequest extends Pick<Request, "method" | "url" | "body" | "bytes" | "signal"> {
   readonly headers: HttpHeaders;
   /**
-   * The body, already in memory. Only set for an item of a multi-write, whose memory is counted as
-   * part of the multi-write's body.
+   * The body if it is already in memory, or why it couldn't be read. Set for an item of a
+   * multi-write, and for a write that waits before its handler. Its memory is counted already.
    */
-  readonly arrived?: Uint8Array;
+  arrived?: Uint8Array | ErrorCode | undefined;
   /**
    * Whether unread bytes of the body block the other requests of its connection, as with HTTP/2 on
    * Deno. Such a body must not wait.

@@ -121,13 +121,11 @@ export class Gate {
     if (header !== null && header.length > HEADER_LENGTH_MAX) return this.#refuse(TOO_LONG);
     const token = header === null ? undefined : BEARER.exec(header)?.[1];
     if (token !== undefined) {
-      // Get the hash as a string, because hashing into a Buffer takes twice as long.
-      const sha256 = hash("sha256", token, "binary");
-      const known = this.#tokens.find(sha256) ?? this.#verified.get(sha256);
+      const sha256 = hashOf(token), known = this.#known(sha256);
       return known === undefined ? this.#verify(token, sha256, "header") : this.#admit(known);
     }
     if (inUrl !== undefined) {
-      const id = `url ${hash("sha256", inUrl, "binary")}`;
+      const id = `url ${hashOf(inUrl)}`;
       const known = this.#verified.get(id);
       return known === undefined ? this.#verify(inUrl, id, "url") : this.#admit(known);
     }
@@ -135,9 +133,22 @@ export class Gate {
     return this.#refuse("is malformed: send Authorization: Bearer TOKEN, without quotes");
   }
 
+  /**
+   * Returns the credentials of a request's bearer token if it is valid and needs no verification:
+   * a static token, or a JWT that was verified before. Logs nothing.
+   */
+  recognize(headers: HttpHeaders): Credentials | undefined {
+    const header = headers.get("authorization") ?? "";
+    const token = header.length > HEADER_LENGTH_MAX ? undefined : BEARER.exec(header)?.[1];
+    const known = token === undefined ? undefined : this.#known(hashOf(token));
+    if (known === undefined || this.#expiryProblem(known) !== undefined) return undefined;
+    known.source.usedMs = this.#clock.wallMs();
+    return known;
+  }
+
   /** Runs all checks of a token for an operator, even after one has failed. */
   async inspect(token: string): Promise<Inspection> {
-    const sha256 = hash("sha256", token, "binary");
+    const sha256 = hashOf(token);
     const credentials = this.#tokens.find(sha256);
     if (credentials === undefined) {
       const problem = this.#formatProblem(token, "operator");
@@ -223,11 +234,15 @@ export class Gate {
     if (isSigned && this.#issuers.count > 0) return undefined;
     if (place === "url" && !isSigned) return "is in the URL, which only accepts signed JWTs";
     // A common mistake: `echo TOKEN | sha256sum` includes the line break.
-    const isHashedWith = (end: string) => this.#tokens.find(hash("sha256", token + end, "binary"));
+    const isHashedWith = (end: string) => this.#tokens.find(hashOf(token + end));
     if (["\n", "\r\n"].some(isHashedWith)) return BAD_HASH;
     if (isSigned) return "is not a known static token, and this server has no issuer of JWTs";
     if (ENCRYPTED.test(token)) return "is an encrypted JWT (JWE), but only signed ones work";
     return "is neither a known static token nor a signed JWT";
+  }
+
+  #known(sha256: string): Credentials | undefined {
+    return this.#tokens.find(sha256) ?? this.#verified.get(sha256);
   }
 
   #verify(token: string, id: string, place: Place): MaybePromise<AuthResult> {
@@ -282,4 +297,9 @@ export class Gate {
     this.#refusals.write(message, source);
     return message;
   }
+}
+
+/** Returns the hash as a string, because hashing into a Buffer takes twice as long. */
+function hashOf(token: string): string {
+  return hash("sha256", token, "binary");
 }

@@ -9,6 +9,7 @@
  *
  * `bucket_sizes.ts` is in `node/streams/`; the other files are in this folder. A write to a stream
  * skips `fairness.ts`, and takes its turn in `write_queue.ts` once its route has read the body.
+ * Under overload, most small writes take that turn before all of this (`lobby.ts`).
  *
  * If no limits are set, only long-lived requests and those that store data elsewhere take this
  * path, unless the shard is overloaded or an operator is monitoring it. Begin with
@@ -30,7 +31,7 @@ import {
   type Route,
 } from "../../protocol/mod.ts";
 import type { Admission, FanOut, GroupAccess, MaybePromise } from "../../shard/mod.ts";
-import { type Limits, ownerOf } from "../auth/mod.ts";
+import { type Credentials, type Limits, ownerOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
 import type { BodyReader } from "../transport/body.ts";
@@ -126,11 +127,19 @@ export class Limiter {
    * is a caller, unless the token belongs to one user. Rate limits differ: by default, all clients
    * of a static token are one {@linkcode Caller}.
    */
-  callerOf({ credentials, request, arrival }: Exchange): string {
+  callerOf(
+    { credentials, request, arrival }: Pick<Exchange, "credentials" | "request" | "arrival">,
+  ): string {
     const { name, isUser, isPerAddress } = this.#counters.callers.identityOf(credentials);
     if (isUser && !isPerAddress) return name;
     const address = this.addresses.networkOf(request.headers, arrival);
     return credentials === undefined ? address : `${name} at ${address}`;
+  }
+
+  /** Whether a caller's writes count against a rate limit or a quota. */
+  limitsWritesOf(credentials: Credentials | undefined): boolean {
+    const { requests, bytes, bucketBytes } = this.#counters.callers.identityOf(credentials).limits;
+    return (requests ?? bytes ?? bucketBytes) !== undefined;
   }
 
   /** Whether a short-lived request must pass {@linkcode Limiter.admit}. This check is cheap. */

@@ -5,6 +5,10 @@
  * that a stream's writes would have without it, a slow upload holds no slot, and no unread body
  * fills the window of an HTTP/2 connection.
  *
+ * An _early_ write enters before its handler is called (`lobby.ts`), and has the same turns, limit
+ * and deadline as the others. When its wait is over, its handler runs and brings a {@linkcode Turn}
+ * to `run()`, which then proposes or rejects the write at once.
+ *
  * @module
  */
 
@@ -54,14 +58,45 @@ export interface WriteQueueOptions {
   readonly waitedMsOf: (exchange: Exchange) => number;
 }
 
+/** A small write whose body has arrived, and whose handler hasn't been called. */
+export interface EarlyWrite {
+  readonly key: string;
+  /** The length of its body. */
+  readonly bytes: number;
+  /** For how long it has already waited for memory. */
+  readonly waitedMs: number;
+  /** Calls the handler, with `turn` in its exchange. Must not throw. */
+  handle(turn: Turn): void;
+}
+
+/** The end of an early write's wait. */
+export interface Turn {
+  /** Takes the place of {@linkcode WriteQueue.run}. */
+  use<Result>(exchange: Exchange, propose: () => Promise<Result>): Promise<Result | Reply>;
+  /** Call this with the response, also if the handler hasn't used the turn. */
+  end(): void;
+}
+
 /** A write that has to ask for room. */
-interface Waiter extends Write, Queued {
-  readonly exchange: Exchange;
+interface Asking extends Write, Queued {
+  readonly caller: string;
   /** When it began to wait, by `#waitClock`. */
   readonly sinceMs: number;
+}
+
+/** A write whose handler has prepared its command. */
+interface Prepared extends Asking {
+  readonly early: undefined;
+  readonly exchange: Exchange;
   propose(): Promise<unknown>;
   resolve(result: unknown): void;
 }
+
+interface Early extends Asking {
+  readonly early: EarlyWrite;
+}
+
+type Waiter = Prepared | Early;
 
 /** Starts writes in a fair order, as the shard's {@linkcode Admission} has room for them. */
 export class WriteQueue {
@@ -69,8 +104,18 @@ export class WriteQueue {
   readonly #waiting: RoundRobin<Waiter>;
   /** Ticks at each check. */
   readonly #waitClock = new StallFreeClock(CHECK_MS_MAX);
+  /**
+   * The {@linkcode lineOf} each early write whose handler runs, but hasn't proposed it yet. Handlers
+   * take different times for that, so the next write of the line has to wait.
+   */
+  readonly #preparing = new Set<string>();
+  /** A create is proposed a moment after its start, so its stream's appends await the next batch. */
+  readonly #created = new Set<string>();
+  /** What the writes that start in the current batch may still cost. */
+  #costLeft = 0;
   #timer: Timer | undefined;
   #isScheduled = false;
+  #isResuming = false;
   #lastCaller: string | undefined;
   #sharedUntilMs = -Infinity;
   /** Whether a write was rejected since the queue was last found empty. */
@@ -86,6 +131,11 @@ export class WriteQueue {
     return this.#waiting.size;
   }
 
+  /** Whether a small write that arrives now has to wait. */
+  get isCrowded(): boolean {
+    return !this.#isEmpty || !this.#options.admission.hasAmpleRoom(0);
+  }
+
   /**
    * Calls `propose` when it is the write's turn, and resolves with its result. If the write is
    * rejected, resolves with the response instead, and never calls `propose`.
@@ -99,8 +149,9 @@ export class WriteQueue {
     bytes: number,
     propose: () => Promise<Result>,
   ): Promise<Result | Reply> {
+    if (exchange.turn !== undefined) return exchange.turn.use(exchange, propose);
     const { admission } = this.#options;
-    if (this.size > 0 || !admission.hasAmpleRoom(bytes)) {
+    if (!this.#isEmpty || !admission.hasAmpleRoom(bytes)) {
       return this.#enqueue(exchange, key, bytes, propose);
     }
     const result = propose();
@@ -109,10 +160,29 @@ export class WriteQueue {
     return result;
   }
 
+  /** Has a write wait for its handler. That is called once, even if the write is rejected. */
+  addEarly(caller: string, early: EarlyWrite): void {
+    const { key, bytes, waitedMs } = early;
+    this.#wait({
+      key,
+      group: this.#options.groupOf(key),
+      bytes,
+      cost: costOf(bytes),
+      memoryBytes: memoryBytesOf(bytes),
+      caller,
+      sinceMs: this.#beginWait() - waitedMs,
+      early,
+    });
+  }
+
   /** Rejects all waiting writes. */
   close(): void {
     this.#timer?.cancel();
-    for (const write of this.#waiting.take(() => true)) write.resolve(respondError("overloaded"));
+    for (const write of this.#waiting.take(() => true)) this.#answer(write, respondOverloaded);
+  }
+
+  get #isEmpty(): boolean {
+    return this.#waiting.size === 0 && this.#preparing.size === 0;
   }
 
   #enqueue<Result>(
@@ -121,36 +191,48 @@ export class WriteQueue {
     bytes: number,
     propose: () => Promise<Result>,
   ): Promise<Result | Reply> {
-    const { admission, clock, groupOf, waitedMsOf } = this.#options;
+    const { admission, clock, groupOf, callerOf, waitedMsOf } = this.#options;
     const { promise, resolve } = Promise.withResolvers<Result | Reply>();
-    const nowMs = clock.monotonicMs();
-    if (this.#timer === undefined) this.#checkLater(nowMs);
-    const write: Waiter = {
+    const nowMs = clock.monotonicMs(), group = groupOf(key);
+    // A small write only gets here in a burst, which starts in batches.
+    const isFirstLarge = this.#isEmpty && bytes > SMALL_BYTES_MAX;
+    const startsNow = isFirstLarge && admission.hasRoom({ group, bytes }, nowMs);
+    const write: Prepared = {
       key,
-      group: groupOf(key),
+      group,
       bytes,
-      cost: 1 + bytes / BYTES_PER_COST,
-      memoryBytes: REQUEST_BYTES + Math.min(bytes, SMALL_BYTES_MAX),
+      cost: costOf(bytes),
+      memoryBytes: memoryBytesOf(bytes),
+      caller: startsNow ? "" : callerOf(exchange),
+      sinceMs: this.#beginWait() - waitedMsOf(exchange),
+      early: undefined,
       exchange,
-      sinceMs: this.#waitClock.elapsedMsAt(nowMs) - waitedMsOf(exchange),
       propose,
       resolve,
     };
-    // A small write only gets here in a burst, which starts in batches.
-    const isFirstLarge = this.size === 0 && bytes > SMALL_BYTES_MAX;
-    if (isFirstLarge && admission.hasRoom(write, nowMs)) this.#start(write, nowMs);
-    else this.#wait(write, nowMs);
+    if (startsNow) this.#start(write, nowMs);
+    else this.#wait(write);
     return promise;
   }
 
-  #wait(write: Waiter, nowMs: number): void {
-    const caller = this.#options.callerOf(write.exchange);
-    if (caller !== (this.#lastCaller ?? caller)) this.#sharedUntilMs = nowMs + SHARED_MS;
+  /** Returns the time by `#waitClock`, which only runs while writes wait. */
+  #beginWait(): number {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#timer === undefined) this.#checkLater(nowMs);
+    return this.#waitClock.elapsedMsAt(nowMs);
+  }
+
+  #wait(write: Waiter): void {
+    const { admission, clock } = this.#options, { caller } = write;
+    const isAnother = caller !== (this.#lastCaller ?? caller);
+    if (isAnother) this.#sharedUntilMs = clock.monotonicMs() + SHARED_MS;
     this.#lastCaller = caller;
     if (this.#waiting.add(caller, write)) return this.#schedule();
-    write.exchange.delayReply(REJECTION_DELAY_MS);
-    this.#options.admission.refusedAsFull++;
-    this.#reject(write, "the queue for writes is full");
+    this.#answer(write, (exchange) => {
+      exchange.delayReply(REJECTION_DELAY_MS);
+      admission.refusedAsFull++;
+      return this.#reject("the queue for writes is full");
+    });
   }
 
   #schedule(): void {
@@ -160,39 +242,85 @@ export class WriteQueue {
   }
 
   readonly #startBatch = (): void => {
-    const { admission, clock } = this.#options;
-    const nowMs = clock.monotonicMs();
     this.#isScheduled = false;
-    // A create is proposed a moment after its start, so its stream's appends await the next batch.
-    const created = new Set<string>();
-    const isShared = nowMs < this.#sharedUntilMs;
-    const isReady = (write: Waiter) =>
-      admission.hasRoom(write, nowMs, isShared) && !created.has(write.key);
-    let costLeft = isShared ? SHARED_BATCH_COST : BATCH_COST;
-    for (const write of this.#waiting.take(isReady)) {
-      const { exchange, sinceMs } = write;
-      if (exchange.method === "PUT") created.add(write.key);
-      const hasWaitedLong = this.#waitClock.elapsedMsAt(nowMs) - sinceMs >= LONG_WAIT_MS;
-      if (hasWaitedLong && exchange.request.signal.aborted) {
-        write.resolve(respondError("overloaded"));
-      } else if (exchange.hasOutlastedToken) write.resolve(respondOutlasted());
-      else this.#start(write, nowMs);
-      costLeft -= write.cost;
-      if (costLeft <= 0) break;
-    }
-    if (costLeft <= 0 || created.size > 0) this.#schedule();
+    this.#created.clear();
+    const isShared = this.#options.clock.monotonicMs() < this.#sharedUntilMs;
+    this.#costLeft = isShared ? SHARED_BATCH_COST : BATCH_COST;
+    this.#fillBatch();
   };
 
-  #start(write: Waiter, nowMs: number): void {
-    const { admission, clock } = this.#options;
+  /** Starts writes until the batch is full, or none is ready. */
+  readonly #fillBatch = (): void => {
+    const { admission, clock } = this.#options, preparing = this.#preparing;
+    const nowMs = clock.monotonicMs(), isShared = nowMs < this.#sharedUntilMs;
+    this.#isResuming = false;
+    const isReady = (write: Waiter) =>
+      admission.hasRoom(write, nowMs, isShared) && !this.#created.has(write.key) &&
+      (preparing.size === 0 || !preparing.has(lineOf(write)));
+    for (const write of this.#costLeft > 0 ? this.#waiting.take(isReady) : []) {
+      if (write.early !== undefined) this.#startEarly(write, nowMs);
+      else {
+        const refusal = this.#lastCheck(write, write.exchange, nowMs);
+        if (refusal === undefined) this.#start(write, nowMs);
+        else write.resolve(refusal);
+      }
+      this.#costLeft -= write.cost;
+      if (this.#costLeft <= 0) break;
+    }
+    if (this.#costLeft <= 0 || this.#created.size > 0) this.#schedule();
+  };
+
+  /** Returns the rejection of a write that has its turn, if its client or its token is gone. */
+  #lastCheck({ key, sinceMs }: Waiter, exchange: Exchange, nowMs: number): Reply | undefined {
+    const hasWaitedLong = this.#waitClock.elapsedMsAt(nowMs) - sinceMs >= LONG_WAIT_MS;
+    if (hasWaitedLong && exchange.request.signal.aborted) return respondOverloaded();
+    if (exchange.hasOutlastedToken) return respondOutlasted();
+    if (exchange.method === "PUT") this.#created.add(key);
+  }
+
+  #start(write: Prepared, nowMs: number): void {
     const result = write.propose();
-    const leave = (): void => {
-      admission.leave(write, clock.monotonicMs() - nowMs);
-      this.#schedule();
-    };
-    admission.enter(write, nowMs);
+    const leave = (): void => this.#end(write, nowMs);
+    this.#options.admission.enter(write, nowMs);
     result.then(leave, leave);
     write.resolve(result);
+  }
+
+  /** Calls the handler of an early write. The write is in progress until its response. */
+  #startEarly(write: Early, nowMs: number): void {
+    let line: string | undefined, isPrepared = false;
+    const prepared = (): void => {
+      if (!isPrepared && line !== undefined) this.#resume(line);
+      isPrepared = true;
+    };
+    this.#options.admission.enter(write, nowMs);
+    write.early.handle({
+      use: (exchange, propose) => {
+        const refusal = this.#lastCheck(write, exchange, nowMs);
+        prepared();
+        return refusal === undefined ? propose() : Promise.resolve(refusal);
+      },
+      end: () => {
+        prepared();
+        this.#end(write, nowMs);
+      },
+    });
+    if (!isPrepared) this.#preparing.add(line = lineOf(write));
+  }
+
+  /** Lets a line go on in the current batch. One write per batch would need an fsync for each. */
+  #resume(line: string): void {
+    this.#preparing.delete(line);
+    if (this.#isResuming) return;
+    this.#isResuming = true;
+    void Promise.resolve().then(this.#fillBatch);
+  }
+
+  /** Ends a write that has asked for room. */
+  #end(write: Waiter, startMs: number): void {
+    const { admission, clock } = this.#options;
+    admission.leave(write, clock.monotonicMs() - startMs);
+    this.#schedule();
   }
 
   /** Ends a write that didn't have to ask for room. */
@@ -201,12 +329,22 @@ export class WriteQueue {
     this.#schedule();
   };
 
-  #reject(write: Waiter, reason: string): void {
+  /**
+   * Ends a write without proposing it. An early one passes through its handler, so that its response
+   * has the same headers, metrics and log line as any other.
+   */
+  #answer(write: Waiter, respond: (exchange: Exchange) => Reply): void {
+    if (write.early === undefined) return write.resolve(respond(write.exchange));
+    write.early.handle({ use: (exchange) => Promise.resolve(respond(exchange)), end() {} });
+  }
+
+  /** Counts and returns a rejection. */
+  #reject(reason: string): Reply {
     const { admission, log } = this.#options;
     if (!this.#isOverloaded) log(`overloaded: ${reason}; the node refuses some writes`, "warn");
     this.#isOverloaded = true;
     admission.refused++;
-    write.resolve(respondError("overloaded"));
+    return respondOverloaded();
   }
 
   #checkLater(nowMs: number): void {
@@ -228,9 +366,26 @@ export class WriteQueue {
     const waitMsMax = waitMsMaxOf(admission);
     const dueMs = this.#waitClock.elapsedMs - waitMsMax;
     for (const write of this.#waiting.take(({ sinceMs }) => sinceMs <= dueMs)) {
-      this.#reject(write, `writes have waited for ${waitMsMax} ms`);
+      this.#answer(write, () => this.#reject(`writes have waited for ${waitMsMax} ms`));
     }
     // Time alone can make room for a large write.
     this.#schedule();
   }
+}
+
+/** Names the writes that keep their order: those of one caller to one stream. */
+function lineOf({ caller, key }: Waiter): string {
+  return `${caller}\n${key}`;
+}
+
+function costOf(bytes: number): number {
+  return 1 + bytes / BYTES_PER_COST;
+}
+
+function memoryBytesOf(bytes: number): number {
+  return REQUEST_BYTES + Math.min(bytes, SMALL_BYTES_MAX);
+}
+
+function respondOverloaded(): Reply {
+  return respondError("overloaded");
 }

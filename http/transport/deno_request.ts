@@ -10,6 +10,7 @@ export class DenoRequest implements HttpRequest {
   readonly url: string;
   readonly headers: HttpHeaders;
   readonly sharesWindow?: true;
+  arrived: HttpRequest["arrived"];
   readonly #request: Request;
 
   constructor(request: Request) {

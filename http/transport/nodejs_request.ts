@@ -10,6 +10,7 @@ import { headersOnNode } from "./read_headers.ts";
 export class NodejsRequest implements HttpRequest {
   readonly method: string;
   readonly headers: HttpHeaders;
+  arrived: HttpRequest["arrived"];
   readonly #message: IncomingMessage;
   readonly #scheme: string;
   readonly #to: ServerResponse;
