@@ -20,7 +20,10 @@ const ADMIN_PREFIX = "/__ursula/";
 const NO_ADMIN =
   "there is nothing at this path; admin requests go to the admin address (--admin-listen)";
 
-/** Handles a request. Never rejects. */
+/**
+ * Handles a request. Never rejects. If it sets the request aside (`transport/aside.ts`), the arrival
+ * decides whether the reply still goes through the promise.
+ */
 export type Handler = (request: HttpRequest, arrival?: Arrival) => Promise<Reply>;
 
 /** The number of characters to skip in `http://host/path` before searching for the path's `/`. */
@@ -82,7 +85,7 @@ export function createHandler(
     ...context,
     limiter,
     streamOf: (request) => queuedStreamOf(routes, request),
-    handle({ request, arrival, credentials, startMs, resolve }, turn) {
+    handle({ request, arrival, resolve }, { credentials, startMs }, turn) {
       const exchange = begin(request, request.method, resolve, arrival), { url } = request;
       exchange.startMs = startMs;
       exchange.turn = turn;

@@ -17,20 +17,18 @@ import { SMALL_BYTES_MAX } from "../../shard/mod.ts";
 import type { Credentials, Gate } from "../auth/mod.ts";
 import type { Reply } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
+import { type Aside, type OpenRequest, setAside } from "../transport/aside.ts";
 import type { BodyReader } from "../transport/body.ts";
 import type { Arrival } from "../transport/stalled_clients.ts";
 import type { Limiter } from "./mod.ts";
 import type { EarlyWrite, Turn, WriteQueue } from "./write_queue.ts";
 
-/** A request that the lobby has taken. */
-export interface HeldRequest {
-  readonly request: HttpRequest;
-  readonly arrival: Arrival;
+/** What the lobby has found out about a request. */
+export interface Held {
   /** Undefined without an auth file. */
   readonly credentials: Credentials | undefined;
   /** When the request arrived, by the monotonic clock. */
   readonly startMs: number;
-  readonly resolve: (reply: Reply) => void;
 }
 
 /** Options of {@linkcode Lobby}. */
@@ -43,7 +41,7 @@ export interface LobbyOptions {
   /** Returns the stream of a request whose route uses the queue for writes. */
   readonly streamOf: (request: HttpRequest) => string | undefined;
   /** Calls a request's handler. There is no turn if its body couldn't be read. Must not throw. */
-  readonly handle: (held: HeldRequest, turn: Turn | undefined) => void;
+  readonly handle: (open: OpenRequest, held: Held, turn: Turn | undefined) => void;
 }
 
 /** Decides which requests wait before their handler; see the module comment. */
@@ -72,8 +70,24 @@ export class Lobby {
     if (limiter.limitsWritesOf(credentials)) return false;
     // Deno can't tell the address once the client has left, so have the arrival remember it.
     void arrival.remoteAddr;
-    new HeldWrite(options, key, request, arrival, credentials, resolve).enter();
+    this.#enter({ request, arrival, resolve }, key, credentials);
     return true;
+  }
+
+  /** Reads a write's body, and then adds the write to the queue. */
+  #enter(open: OpenRequest, key: string, credentials: Credentials | undefined): void {
+    const options = this.#options, { clock, bodies, writes, limiter } = options;
+    const { request, arrival } = open, held = { credentials, startMs: clock.monotonicMs() };
+    const caller = limiter.callerOf({ credentials, request, arrival });
+    bodies.readThen(request, SMALL_BYTES_MAX, (body) => {
+      if (typeof body === "string") {
+        request.arrived = body;
+        return options.handle(open, held, undefined);
+      }
+      const write = new HeldWrite(options, held, setAside(open), body);
+      bodies.budget.add(body.length);
+      writes.addEarly(caller, key, body.length, bodies.waitedMs(request), write);
+    });
   }
 }
 
@@ -84,53 +98,26 @@ function isSmallWrite({ method, headers }: HttpRequest): boolean {
   return length !== undefined && length <= SMALL_BYTES_MAX && !headers.has("expect");
 }
 
-/** All that the server keeps of a waiting write, in one object. */
-class HeldWrite implements HeldRequest, EarlyWrite {
-  readonly key: string;
-  readonly request: HttpRequest;
-  readonly arrival: Arrival;
+/** A waiting write. It isn't a closure, whose scope would keep the request's wrappers alive. */
+class HeldWrite implements Held, EarlyWrite {
   readonly credentials: Credentials | undefined;
   readonly startMs: number;
-  readonly resolve: (reply: Reply) => void;
-  bytes = 0;
   readonly #options: LobbyOptions;
+  readonly #aside: Aside;
+  readonly #body: Uint8Array;
 
-  constructor(
-    options: LobbyOptions,
-    key: string,
-    request: HttpRequest,
-    arrival: Arrival,
-    credentials: Credentials | undefined,
-    resolve: (reply: Reply) => void,
-  ) {
+  constructor(options: LobbyOptions, held: Held, aside: Aside, body: Uint8Array) {
+    this.credentials = held.credentials;
+    this.startMs = held.startMs;
     this.#options = options;
-    this.key = key;
-    this.request = request;
-    this.arrival = arrival;
-    this.credentials = credentials;
-    this.startMs = options.clock.monotonicMs();
-    this.resolve = resolve;
-  }
-
-  get waitedMs(): number {
-    return this.#options.bodies.waitedMs(this.request);
-  }
-
-  /** Reads the body, and then enters the queue. */
-  enter(): void {
-    const { bodies, writes, limiter, handle } = this.#options;
-    const caller = limiter.callerOf(this);
-    bodies.readThen(this.request, SMALL_BYTES_MAX, (body) => {
-      this.request.arrived = body;
-      if (typeof body === "string") return handle(this, undefined);
-      this.bytes = body.length;
-      bodies.budget.add(this.bytes);
-      writes.addEarly(caller, this);
-    });
+    this.#aside = aside;
+    this.#body = body;
   }
 
   handle(turn: Turn): void {
-    this.#options.bodies.budget.remove(this.bytes);
-    this.#options.handle(this, turn);
+    const open = this.#aside.resume();
+    open.request.arrived = this.#body;
+    this.#options.bodies.budget.remove(this.#body.length);
+    this.#options.handle(open, this, turn);
   }
 }

@@ -60,11 +60,6 @@ export interface WriteQueueOptions {
 
 /** A small write whose body has arrived, and whose handler hasn't been called. */
 export interface EarlyWrite {
-  readonly key: string;
-  /** The length of its body. */
-  readonly bytes: number;
-  /** For how long it has already waited for memory. */
-  readonly waitedMs: number;
   /** Calls the handler, with `turn` in its exchange. Must not throw. */
   handle(turn: Turn): void;
 }
@@ -160,9 +155,13 @@ export class WriteQueue {
     return result;
   }
 
-  /** Has a write wait for its handler. That is called once, even if the write is rejected. */
-  addEarly(caller: string, early: EarlyWrite): void {
-    const { key, bytes, waitedMs } = early;
+  /**
+   * Has a write wait for its handler. That is called once, even if the write is rejected.
+   *
+   * @param bytes the length of the request's body
+   * @param waitedMs for how long the write has already waited for memory
+   */
+  addEarly(caller: string, key: string, bytes: number, waitedMs: number, early: EarlyWrite): void {
     this.#wait({
       key,
       group: this.#options.groupOf(key),

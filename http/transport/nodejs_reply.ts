@@ -14,7 +14,7 @@ import { abortResponse } from "./cut_bodies.ts";
 import { type DirectWrite, directWriters } from "./direct_writes.ts";
 import { written } from "./piece_pool.ts";
 import { SharedBody } from "./shared_body.ts";
-import { type Arrival, DRAIN_MS_MAX, STALL_MS } from "./stalled_clients.ts";
+import { DRAIN_MS_MAX, STALL_MS } from "./stalled_clients.ts";
 
 /** How long a client can continue to send a body that was refused. */
 const REFUSED_MS = 30_000;
@@ -22,26 +22,6 @@ const REFUSED_MS = 30_000;
 const SENT_BACKOFF: Backoff = { minMs: 1, maxMs: 500 };
 
 const CRLF = Buffer.from("\r\n");
-
-/** The client of a request on Node. */
-export class NodejsArrival implements Arrival {
-  readonly remoteAddr: Arrival["remoteAddr"];
-  readonly response: ServerResponse;
-
-  constructor(remoteAddr: Arrival["remoteAddr"], response: ServerResponse) {
-    this.remoteAddr = remoteAddr;
-    this.response = response;
-  }
-
-  get httpVersion(): string {
-    return this.response.req.httpVersion;
-  }
-
-  get completed(): Promise<void> {
-    const to = this.response;
-    return new Promise((resolve) => isGone(to) ? resolve() : to.once("close", resolve));
-  }
-}
 
 /** Sends a reply. Never throws. */
 export function send({ status, headers, body }: Reply, to: ServerResponse): void {
@@ -184,7 +164,8 @@ export function isSent(to: ServerResponse): boolean {
   return to.writableEnded && to.writableLength === 0;
 }
 
-function isGone(to: ServerResponse): boolean {
+/** Whether the client has left. */
+export function isGone(to: ServerResponse): boolean {
   return to.destroyed || streamOf(to)?.destroyed === true;
 }
 

@@ -3,6 +3,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import { headersOnNode } from "./read_headers.ts";
 
+const BODY_EVENTS = ["data", "end", "error", "close"];
+
 /**
  * A request that has arrived at a server of Node. Creating a `Request` would take longer than an
  * append.
@@ -33,6 +35,11 @@ export class NodejsRequest implements HttpRequest {
     this.#isAwaited = expectsContinue;
     this.method = message.method ?? "GET";
     this.headers = headersOnNode(message);
+  }
+
+  /** Removes the listeners that have read a message's body, which refer to its whole request. */
+  static forgetBody(message: IncomingMessage): void {
+    for (const event of BODY_EVENTS) message.removeAllListeners(event);
   }
 
   /** Aborts when the client disconnects before it has the whole response. */

@@ -1,6 +1,7 @@
 import type { Connections, RemoteAddress } from "../../io/connections.ts";
 import type { Clock, Timer } from "../../io/mod.ts";
 import type { HttpRequest } from "../request.ts";
+import type { Aside, OpenRequest } from "./aside.ts";
 import { abortResponse, type NodejsResponse } from "./cut_bodies.ts";
 
 /** A client may read nothing for this long. It is disconnected within two more checks. */
@@ -34,6 +35,8 @@ export interface Arrival {
    * has closed. On Deno, that only holds for HTTP/1, and if it is read before the request has closed.
    */
   readonly completed?: Promise<void>;
+  /** Only on our own listeners; see `aside.ts`. @param resolve settles the handler's promise */
+  setAside?(resolve: OpenRequest["resolve"]): Aside;
 }
 
 /** Stands for the body of one response: its stream, or the reply if the body is in one piece. */
