@@ -68,8 +68,8 @@ export class Lobby {
     // Limits have to count a write when it arrives. Writes that were sent within a rate limit would
     // exceed it if they were counted in the bursts in which they leave the queue.
     if (limiter.limitsWritesOf(credentials)) return false;
-    // Deno can't tell the address once the client has left, so have the arrival remember it.
-    void arrival.remoteAddr;
+    // With HTTP/2, Deno only reports that a client has left if the signal was in use by then.
+    if (request.sharesWindow) void request.signal;
     this.#enter({ request, arrival, resolve }, key, credentials);
     return true;
   }

@@ -270,11 +270,15 @@ export class WriteQueue {
   };
 
   /** Returns the rejection of a write that has its turn, if its client or its token is gone. */
-  #lastCheck({ key, sinceMs }: Waiter, exchange: Exchange, nowMs: number): Reply | undefined {
-    const hasWaitedLong = this.#waitClock.elapsedMsAt(nowMs) - sinceMs >= LONG_WAIT_MS;
-    if (hasWaitedLong && exchange.request.signal.aborted) return respondOverloaded();
+  #lastCheck(write: Waiter, exchange: Exchange, nowMs: number): Reply | undefined {
+    const hasLeft = this.#hasWaitedLong(write, nowMs) && exchange.request.signal.aborted;
+    if (hasLeft) return respondOverloaded();
     if (exchange.hasOutlastedToken) return respondOutlasted();
-    if (exchange.method === "PUT") this.#created.add(key);
+    if (exchange.method === "PUT") this.#created.add(write.key);
+  }
+
+  #hasWaitedLong({ sinceMs }: Waiter, nowMs: number): boolean {
+    return this.#waitClock.elapsedMsAt(nowMs) - sinceMs >= LONG_WAIT_MS;
   }
 
   #start(write: Prepared, nowMs: number): void {
@@ -294,10 +298,13 @@ export class WriteQueue {
     };
     this.#options.admission.enter(write, nowMs);
     write.early.handle({
-      use: (exchange, propose) => {
-        const refusal = this.#lastCheck(write, exchange, nowMs);
-        prepared();
-        return refusal === undefined ? propose() : Promise.resolve(refusal);
+      use: <Result>(exchange: Exchange, propose: () => Promise<Result>) => {
+        const go = (): Promise<Result | Reply> => {
+          const refusal = this.#lastCheck(write, exchange, nowMs);
+          prepared();
+          return refusal === undefined ? propose() : Promise.resolve(refusal);
+        };
+        return this.#hasWaitedLong(write, nowMs) ? askForSignal(exchange).then(go) : go();
       },
       end: () => {
         prepared();
@@ -375,6 +382,11 @@ export class WriteQueue {
 /** Names the writes that keep their order: those of one caller to one stream. */
 function lineOf({ caller, key }: Waiter): string {
   return `${caller}\n${key}`;
+}
+
+/** If a client has left, Deno only aborts the signal two microtasks after its first use. */
+async function askForSignal({ request }: Exchange): Promise<void> {
+  await request.signal;
 }
 
 function costOf(bytes: number): number {

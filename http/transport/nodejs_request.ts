@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { isGone } from "./nodejs_reply.ts";
 import { headersOnNode } from "./read_headers.ts";
 
 const BODY_EVENTS = ["data", "end", "error", "close"];
@@ -46,9 +47,11 @@ export class NodejsRequest implements HttpRequest {
   get signal(): AbortSignal {
     if (this.#leaving === undefined) {
       const leaving = this.#leaving = new AbortController();
-      const abortIfUnfinished = () => this.#to.writableFinished || leaving.abort();
-      if (this.#to.destroyed) abortIfUnfinished();
-      else this.#to.once("close", abortIfUnfinished);
+      const to = this.#to;
+      // With HTTP/2, a response also counts as finished if the client has cancelled it.
+      const abortIfUnfinished = () => (to.writableEnded && to.writableFinished) || leaving.abort();
+      if (isGone(to)) abortIfUnfinished();
+      else to.once("close", abortIfUnfinished);
     }
     return this.#leaving.signal;
   }
