@@ -1,11 +1,11 @@
 -- Appends of a fixed size, dealt out to many streams at random; every request is built beforehand.
--- wrk -s append.lua URL -- PREFIX STREAMS BYTES
+-- [AUTHORIZATION='Bearer TOKEN'] wrk -s append.lua URL -- PREFIX STREAMS BYTES
 local requests, count = {}, 0
 
 function init(args)
   local prefix, streams, bytes = args[1], tonumber(args[2]), tonumber(args[3])
   local body = string.rep("x", bytes)
-  local headers = { ["Content-Type"] = "text/plain" }
+  local headers = { ["Content-Type"] = "text/plain", ["Authorization"] = os.getenv("AUTHORIZATION") }
   for n = 0, streams - 1 do
     requests[n + 1] = wrk.format("POST", prefix .. "s" .. n, headers, body)
   end

@@ -9,5 +9,5 @@ import { createRequest } from "./requests.ts";
 import { sendAll } from "./seed.ts";
 
 const plan = planOf<CreatePlan>();
-sendAll(plan.port, plan.count, (n) => createRequest(`${plan.prefix}s${n}`));
+sendAll(plan.port, plan.count, (n) => createRequest(`${plan.prefix}s${n}`, plan.token));
 answer({});

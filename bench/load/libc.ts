@@ -10,6 +10,7 @@
 
 const library = Deno.dlopen("libc.so.6", {
   socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
+  bind: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   connect: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
   close: { parameters: ["i32"], result: "i32" },
@@ -51,11 +52,12 @@ const encoder = new TextEncoder();
 /**
  * Connects to a port of 127.0.0.1 with Nagle's algorithm off.
  *
+ * @param host the last byte of the address to connect from, if that isn't 127.0.0.1
  * @returns the file descriptor
  * @throws {Error} when the server refuses, or the limit of open files is reached
  */
-export function connect(port: number): number {
-  return open(port, true);
+export function connect(port: number, host?: number): number {
+  return open(port, true, host);
 }
 
 /** Like {@linkcode connect}, without waiting. See {@linkcode Poller.addConnecting}. */
@@ -63,12 +65,16 @@ export function beginConnect(port: number): number {
   return open(port, false);
 }
 
-function open(port: number, waits: boolean): number {
+function open(port: number, waits: boolean, host?: number): number {
   const fd = libc.socket(AF_INET, SOCK_STREAM | (waits ? 0 : SOCK_NONBLOCK), 0);
   if (fd < 0) throw new Error("no socket left: raise the limit of open files (ulimit -n)");
   const address = new Uint8Array(16);
   const view = new DataView(address.buffer);
   view.setUint16(0, AF_INET, true);
+  if (host !== undefined) {
+    address.set([127, 0, 0, host], 4);
+    if (libc.bind(fd, address, address.length) !== 0) throw new Error(`no 127.0.0.${host}`);
+  }
   view.setUint16(2, port, false);
   address.set([127, 0, 0, 1], 4);
   if (libc.connect(fd, address, address.length) !== 0 && waits) {

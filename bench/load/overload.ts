@@ -26,6 +26,9 @@ const TICK_MICROS = 1000;
 const PATIENCE_MS = 20_000;
 /** How often the server's memory is sampled. */
 const MEMORY_MICROS = 100_000;
+/** How often the light caller appends, and the last byte of its address. */
+const LIGHT_MICROS = 100_000;
+const LIGHT_HOST = 2;
 /** The index of the status code in a status line. Its first digit gives the outcome. */
 const STATUS_AT = "HTTP/1.1 ".length;
 const TWO = 0x32;
@@ -38,11 +41,14 @@ const plan = planOf<OverloadPlan>();
 const encoder = new TextEncoder();
 const requests = Array.from(
   { length: plan.streams },
-  (_, n) => encoder.encode(appendRequest(`${plan.prefix}s${n}`, "x".repeat(plan.messageBytes))),
+  (_, n) =>
+    encoder.encode(appendRequest(`${plan.prefix}s${n}`, "x".repeat(plan.messageBytes), plan.token)),
 );
 const poller = new Poller();
 const connections = new Map<number, Connection>();
 const idle: Connection[] = [];
+/** Has the light caller's connection while that is idle. */
+const idleLight: Connection[] = [];
 
 /** The outcomes of a phase's appends. */
 class Tally {
@@ -90,13 +96,19 @@ class Tally {
 class Connection {
   #fd: number;
   readonly #port: number;
+  readonly #pool: Connection[];
+  readonly #host: number | undefined;
   #dueMicros = 0;
   #status = 0;
   #tally: Tally | undefined;
 
-  constructor(port: number) {
+  /** @param pool holds the connection while it is idle */
+  constructor(port: number, pool: Connection[], host?: number) {
     this.#port = port;
+    this.#pool = pool;
+    this.#host = host;
     this.#fd = this.#open();
+    pool.push(this);
   }
 
   append(dueMicros: number, tally: Tally): void {
@@ -125,7 +137,7 @@ class Connection {
     if (bytes[length - 1] !== (status === TWO ? LINE_FEED : BRACE)) return;
     this.#tally?.answered(this.#dueMicros, status);
     this.#tally = undefined;
-    idle.push(this);
+    this.#pool.push(this);
   }
 
   #lost(): void {
@@ -136,13 +148,13 @@ class Connection {
       this.#tally.broken++;
       this.#tally.underWay--;
       this.#tally = undefined;
-      idle.push(this);
+      this.#pool.push(this);
     }
     this.#fd = this.#open();
   }
 
   #open(): number {
-    const fd = connect(this.#port);
+    const fd = connect(this.#port, this.#host);
     connections.set(fd, this);
     poller.add(fd);
     return fd;
@@ -183,6 +195,7 @@ function lookAtMemory(now: number): void {
 /** The results of a phase. Its latencies are complete once all responses have arrived. */
 interface Phase {
   readonly tally: Tally;
+  readonly light: Tally;
   readonly counts: Pick<
     OverloadPhaseResult,
     "acceptedPerSecond" | "refusedPerSecond" | "unsentPerSecond" | "lateP99Ms"
@@ -197,7 +210,8 @@ function run({ perSecond, seconds }: OverloadPhase): Phase {
   const tally = new Tally(begin, plan.slowMs, count);
   const lateness = new Latencies(count);
   const window = new Window(plan.pids);
-  let due = 0;
+  const light = new Tally(begin, plan.slowMs, count);
+  let due = 0, lightDue = begin;
   for (let now = begin; now < end; now = nowMicros()) {
     poll();
     now = nowMicros();
@@ -209,6 +223,10 @@ function run({ perSecond, seconds }: OverloadPhase): Phase {
       if (connection === undefined) tally.notSent(at);
       else connection.append(at, tally);
     }
+    if (now >= lightDue) {
+      idleLight.pop()?.append(now, light);
+      lightDue += LIGHT_MICROS;
+    }
     lookAtMemory(now);
   }
   const { loadShare, othersShare } = window.end();
@@ -218,10 +236,10 @@ function run({ perSecond, seconds }: OverloadPhase): Phase {
     unsentPerSecond: tally.unsent / seconds,
     lateP99Ms: lateness.percentileMs(0.99),
   };
-  return { tally, counts, span: { loadShare, othersShare } };
+  return { tally, light, counts, span: { loadShare, othersShare } };
 }
 
-function resultOf({ tally, counts, span }: Phase): OverloadPhaseResult {
+function resultOf({ tally, light, counts, span }: Phase): OverloadPhaseResult {
   const { accepted, refused, broken, unknown, lastBadMs } = tally;
   return {
     ...counts,
@@ -234,17 +252,21 @@ function resultOf({ tally, counts, span }: Phase): OverloadPhaseResult {
     acceptedMaxMs: accepted.percentileMs(1),
     refusedP50Ms: refused.percentileMs(0.5),
     refusedP99Ms: refused.percentileMs(0.99),
+    lightP50Ms: light.accepted.percentileMs(0.5),
+    lightMaxMs: light.accepted.percentileMs(1),
+    lightRefused: light.refused.count,
   };
 }
 
 for (let i = 0; i < plan.connections; i++) {
-  idle.push(new Connection(plan.ports[i % plan.ports.length] ?? 0));
+  new Connection(plan.ports[i % plan.ports.length] ?? 0, idle);
 }
+new Connection(plan.ports[0] ?? 0, idleLight, LIGHT_HOST);
 run({ perSecond: plan.warmPerSecond, seconds: plan.warmSeconds });
 const beforeBytes = residentOf();
 const phases = plan.phases.map(run);
 for (const deadline = nowMicros() + PATIENCE_MS * 1000;;) {
-  const left = phases.reduce((sum, { tally }) => sum + tally.underWay, 0);
+  const left = phases.reduce((sum, { tally, light }) => sum + tally.underWay + light.underWay, 0);
   if (left === 0) break;
   if (nowMicros() > deadline) throw new Error(`${left} appends were not answered`);
   poll();

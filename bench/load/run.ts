@@ -44,6 +44,7 @@ export interface WrkPlan extends Work {
   pid: number;
   /** Appends go to `s0` to `s{streams-1}`. */
   streams: number;
+  token?: string | undefined;
 }
 
 /** Options of {@linkcode runWrkOnNodes}. */
@@ -71,7 +72,8 @@ export async function wrkIsAbsent(): Promise<string | undefined> {
 export function runWrk(plan: WrkPlan): Promise<WrkResult> {
   const { port, prefix, streams, bytes, pid } = plan;
   const args = [`-t1`, ...common(plan, "append.lua", port), prefix, String(streams), String(bytes)];
-  return run(args, {}, plan.seconds, [pid]);
+  const env: Record<string, string> = plan.token ? { AUTHORIZATION: `Bearer ${plan.token}` } : {};
+  return run(args, env, plan.seconds, [pid]);
 }
 
 /**
