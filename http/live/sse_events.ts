@@ -124,10 +124,15 @@ export function shortEvents(
 /** Puts bytes between two ASCII texts. */
 function enclosed(before: string, bytes: Uint8Array, after: string): Uint8Array {
   const all = new Uint8Array(before.length + bytes.length + after.length);
-  encoder.encodeInto(before, all);
-  encoder.encodeInto(after, all.subarray(before.length + bytes.length));
+  writeAscii(all, 0, before);
   all.set(bytes, before.length);
+  writeAscii(all, before.length + bytes.length, after);
   return all;
+}
+
+/** Unlike `encodeInto()`, this needs no view of the array, and returns no object. */
+function writeAscii(into: Uint8Array, start: number, text: string): void {
+  for (let at = 0; at < text.length; at++) into[start + at] = text.charCodeAt(at);
 }
 
 /** Tells an `EventSource` how long to wait before it reconnects. */

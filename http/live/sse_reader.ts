@@ -154,6 +154,31 @@ interface LongMessage {
 }
 
 /**
+ * What the readers of one batch find out once for all of them. Separate renderings would each need
+ * a closure for every delivery.
+ */
+interface Shared {
+  /** Whether there is enough memory to render the batch. */
+  hasRoom: boolean | undefined;
+  /** The text of a stream with another character set. */
+  utf8: Uint8Array | undefined;
+  end: TextEnd | undefined;
+  /** The events that were last sent without added offsets, and the cursor in them. */
+  events: Uint8Array | undefined;
+  cursor: Cursor | undefined;
+}
+
+function newShared(): Shared {
+  return {
+    hasRoom: undefined,
+    utf8: undefined,
+    end: undefined,
+    events: undefined,
+    cursor: undefined,
+  };
+}
+
+/**
  * A reader of a stream over SSE. Readers at the tail share the rendered events. A reader that is
  * behind reads the stream itself, at its own speed. This bounds the data that is queued for each
  * reader.
@@ -302,9 +327,10 @@ export class SseReader implements FeedReader, LiveReader {
       );
       if (batch === undefined) return;
       const { bytes } = batch;
-      const fits = bytes.length <= this.#params.maxBytes && this.#mayRender(batch, bytes);
-      if (!fits || !this.#canShare(batch, bytes)) return;
-      this.#send(this.#render(batch, bytes), batch.to);
+      const shared = batch.rendering("sse", newShared);
+      const fits = bytes.length <= this.#params.maxBytes && this.#mayRender(shared, bytes);
+      if (!fits || !this.#canShare(batch, shared)) return;
+      this.#send(this.#eventsOf(batch, shared), batch.to);
       if (batch.closed) this.#close();
     }
   }
@@ -350,10 +376,9 @@ export class SseReader implements FeedReader, LiveReader {
    * Whether there is enough memory to turn a batch of messages into an event. The decision is
    * cached, and applies to all readers of the batch.
    */
-  #mayRender(batch: FeedBatch, { length }: Uint8Array): boolean {
+  #mayRender(shared: Shared, { length }: Uint8Array): boolean {
     if (length <= SHARE_BYTES_MIN) return true;
-    const { outgoing } = this.#context;
-    return batch.rendering("room", () => outgoing.hasRoomFor(length));
+    return shared.hasRoom ??= this.#context.outgoing.hasRoomFor(length);
   }
 
   get #hasRoom(): boolean {
@@ -365,26 +390,34 @@ export class SseReader implements FeedReader, LiveReader {
    * Whether the reader can share the rendered batch. This isn't possible if a character or a line
    * break is split at the start or the end.
    */
-  #canShare(batch: FeedBatch, bytes: Uint8Array): boolean {
-    if (this.#form !== "text" || bytes.length === 0) return true;
-    const text = this.#textOf(batch, bytes);
+  #canShare(batch: FeedBatch, shared: Shared): boolean {
+    if (this.#form !== "text" || batch.bytes.length === 0) return true;
+    const text = this.#textOf(batch, shared);
     if (!canFollow(this.#textEnd, text[0])) return false;
-    const end = batch.rendering("end", () => endOf(text));
+    const end = shared.end ??= endOf(text);
     if (end.half.length > 0 && !batch.closed) return false;
     this.#textEnd = end;
     return true;
   }
 
-  #textOf(batch: FeedBatch, bytes: Uint8Array): Uint8Array {
-    if (this.#addsOffsets) {
-      return eventOffsetsOf({ facts: this.#facts, from: batch.from }).add(bytes);
-    }
+  #textOf({ from, bytes }: FeedBatch, shared: Shared): Uint8Array {
+    if (this.#addsOffsets) return eventOffsetsOf({ facts: this.#facts, from }).add(bytes);
     if (this.#form !== "text" || this.#charset === undefined) return bytes;
-    return batch.rendering("utf-8", () => new TextReader(this.#charset).read(bytes, true));
+    return shared.utf8 ??= new TextReader(this.#charset).read(bytes, true);
   }
 
-  #render(batch: FeedBatch, bytes: Uint8Array): Uint8Array {
+  /** Returns the events for a batch. Most readers get the same as the reader before them. */
+  #eventsOf(batch: FeedBatch, shared: Shared): Uint8Array {
     const cursor = this.#nextCursor();
+    if (this.#addsOffsets) return this.#render(batch, shared, cursor);
+    if (shared.cursor === cursor && shared.events !== undefined) return shared.events;
+    shared.events = this.#render(batch, shared, cursor);
+    shared.cursor = cursor;
+    return shared.events;
+  }
+
+  #render(batch: FeedBatch, shared: Shared, cursor: Cursor): Uint8Array {
+    const { bytes } = batch;
     return batch.rendering(this.#addsOffsets ? `state ${cursor}` : cursor, () => {
       const nextOffset = offsetText(this.#facts, batch.to);
       const { incarnation } = this.#facts;
@@ -392,13 +425,13 @@ export class SseReader implements FeedReader, LiveReader {
       const control = { nextOffset, incarnation, cursor, upToDate, closed };
       if (bytes.length === 0) return controlEvent(control);
       const short = bytes.length <= SHORT_BYTES_MAX &&
-        shortEvents(this.#textOf(batch, bytes), this.#form, control);
+        shortEvents(this.#textOf(batch, shared), this.#form, control);
       if (short) return short;
       const data = batch.rendering(
         this.#addsOffsets ? "state" : this.#form,
         () => {
           const id = formatEventId(nextOffset, incarnation);
-          return dataEvent(this.#textOf(batch, bytes), this.#form, id);
+          return dataEvent(this.#textOf(batch, shared), this.#form, id);
         },
       );
       return joinBytes([data, controlEvent(control)]);

@@ -21,7 +21,7 @@ const REFUSED_MS = 30_000;
 /** How often to check whether the response to an unfinished upload is sent. */
 const SENT_BACKOFF: Backoff = { minMs: 1, maxMs: 500 };
 
-const CRLF = Buffer.from("\r\n");
+const CR = 0x0d, LF = 0x0a;
 
 /** Sends a reply. Never throws. */
 export function send({ status, headers, body }: Reply, to: ServerResponse): void {
@@ -109,8 +109,14 @@ let latest: { readonly bytes: Uint8Array; readonly chunk: Buffer } | undefined;
 /** Frames bytes for the chunked encoding of HTTP/1.1 (RFC 9112, 7.1). */
 function chunkOf(bytes: Uint8Array): Buffer {
   if (latest?.bytes !== bytes) {
-    const size = Buffer.from(`${bytes.length.toString(16)}\r\n`);
-    latest = { bytes, chunk: Buffer.concat([size, bytes, CRLF]) };
+    // `Buffer.concat()` would need two more buffers and an array.
+    const size = bytes.length.toString(16), start = size.length + 2, end = start + bytes.length;
+    const chunk = Buffer.allocUnsafe(end + 2);
+    for (let at = 0; at < size.length; at++) chunk[at] = size.charCodeAt(at);
+    chunk.set(bytes, start);
+    chunk[start - 2] = chunk[end] = CR;
+    chunk[start - 1] = chunk[end + 1] = LF;
+    latest = { bytes, chunk };
   }
   return latest.chunk;
 }

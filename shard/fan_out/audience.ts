@@ -104,7 +104,12 @@ export class Audience<Reader, Item> {
     const unseen = this.#published - item.seen;
     if (index < 0 || unseen === 0) return;
     item.seen = this.#published;
-    this.#fanOut.guard(() => this.#host.serve(item.reader, unseen));
+    // `FanOut.guard()` would need a closure for each delivery.
+    try {
+      this.#host.serve(item.reader, unseen);
+    } catch (reason) {
+      this.#fanOut.report(reason);
+    }
   }
 
   get #retainsTooMuch(): boolean {
@@ -129,7 +134,8 @@ export class Audience<Reader, Item> {
     let seats: Seat<Reader>[] | undefined;
     let at = 0, covered = 0;
     this.#fanOut.deliver(() => {
-      if (seats === undefined) [seats, covered] = [this.seats(), this.#published];
+      if (seats === undefined) covered = this.#published;
+      seats ??= this.seats();
       const seat = seats[at++];
       if (seat !== undefined) this.serve(seat);
       if (at < seats.length) return true;

@@ -186,8 +186,13 @@ export class FanOut {
     try {
       work();
     } catch (reason) {
-      this.#onError(reason instanceof Error ? reason : new Error(String(reason)));
+      this.report(reason);
     }
+  }
+
+  /** Reports what reader code has thrown. */
+  report(reason: unknown): void {
+    this.#onError(reason instanceof Error ? reason : new Error(String(reason)));
   }
 
   /** Does all queued work now. Only for a shutdown, because it blocks the event loop. */
