@@ -90,8 +90,11 @@ Deno.test("only small writes from a listener wait before their handler", async (
 Deno.test("without overload, a write doesn't enter the queue", async () => {
   await using node = await occupied();
   node.release();
-  node.plane.context.writes.addEarly = () => assert.fail("the write has waited");
-  assert.equal((await node.clock.until(node.send({ body: "a" }))).status, 204);
+  const { writes } = node.plane.context, addEarly = writes.addEarly.bind(writes);
+  let waited = 0;
+  writes.addEarly = (...write) => (waited++, addEarly(...write));
+  const { status } = await node.clock.until(node.send({ body: "a" }));
+  assert.deepEqual([status, waited], [204, 0]);
 });
 
 Deno.test("reads, claims, acknowledgements and probes don't wait with the writes", async () => {
@@ -246,7 +249,10 @@ Deno.test("only a verified token names a caller, and a new token overtakes nothi
 Deno.test("a caller that keeps to its rate limit gets no 429 for having waited", async () => {
   await using node = await occupied({ limits: { requests: { amount: 10, periodMs: 1_000 } } });
   const responses: Promise<Response>[] = [];
-  for (; responses.length < 30; await node.clock.run(100)) responses.push(node.send({ body: "a" }));
+  for (; responses.length < 15; await node.clock.run(200)) {
+    responses.push(node.send({ body: "a" }));
+    assert.equal((await node.clock.until(node.send({ method: "GET" }))).status, 200);
+  }
   node.release();
   const statuses = (await node.clock.until(Promise.all(responses))).map(({ status }) => status);
   assert.deepEqual(new Set(statuses), new Set([204]));
