@@ -131,6 +131,24 @@ Deno.test("uploads that stall take no turn and no place in the queue", async () 
   assert.equal((await write)?.status, 204);
 });
 
+Deno.test("a flood for a group without a leader doesn't stop the writes of others", async () => {
+  await using node = await occupied();
+  node.release();
+  const { streams, admission } = node.runtime, append = streams.append.bind(streams);
+  const names = Array.from("cdefgh");
+  const other = names.find((name) => streams.homeOf(`demo/${name}`) !== streams.homeOf("demo/a"));
+  const path = `/v1/stream/demo/${other}`;
+  await node.ask("PUT", path);
+  streams.append = (command) => command.key === "demo/a" ? new Promise(() => {}) : append(command);
+  await node.sendAll(Array(IN_FLIGHT_MIN + 100).fill({ body: "x" }));
+  assert.ok(node.plane.context.writes.size > 0);
+  // Even the event loop is late.
+  admission.tick(1_000);
+  const sinceMs = node.clock.monotonicMs();
+  assert.equal((await node.clock.until(node.send({ path, body: "q" }))).status, 204);
+  assert.ok(node.clock.monotonicMs() - sinceMs < 10);
+});
+
 Deno.test("a body that breaks off in the lobby gets the handler's error", async () => {
   await using node = await occupied();
   const body = new ReadableStream({ pull: (controller) => controller.error(new Error("gone")) });

@@ -40,7 +40,10 @@ export class NodejsRequest implements HttpRequest {
 
   /** Removes the listeners that have read a message's body, which refer to its whole request. */
   static forgetBody(message: IncomingMessage): void {
-    for (const event of BODY_EVENTS) message.removeAllListeners(event);
+    // `removeAllListeners()` would turn the message's table of listeners into a slow dictionary.
+    for (const event of BODY_EVENTS) {
+      for (const listener of message.listeners(event)) message.off(event, listener as () => void);
+    }
   }
 
   /** Aborts when the client disconnects before it has the whole response. */
