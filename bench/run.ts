@@ -48,13 +48,12 @@ const PUBLISHED: Scenario[] = [
   failover,
   threeNodes,
   overload,
-  clusterOverload,
   jobQueue,
   firstLoad,
   scaling,
 ];
 /** These have no table. They show whether a change has made something worse. */
-const CHECKS: Scenario[] = [costs, greedy, parked, startMemory];
+const CHECKS: Scenario[] = [clusterOverload, costs, greedy, parked, startMemory];
 const SCENARIOS = [...PUBLISHED, ...CHECKS];
 
 /** The length of a round, unless a scenario has its own. */

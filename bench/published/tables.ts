@@ -100,6 +100,19 @@ const TABLES: readonly Table[] = [
     },
   },
   {
+    heading: "Overload",
+    scenario: "overload",
+    corner: "One node",
+    rows: asNamed("On Node", "On Deno", "On Node, with a token", "On Deno, with a token"),
+    columns: {
+      "Completed, % of capacity": "% of capacity",
+      "p99, ms": "accepted p99 ms",
+      "Light caller: median, ms": "light p50 ms",
+      "Light caller: slowest, ms": "light max ms",
+      "Recovery, s": "recovered s",
+    },
+  },
+  {
     heading: "Tokens",
     scenario: "multi-write",
     corner: "64 streams",

@@ -1,9 +1,8 @@
 /**
  * Lets small writes enter the queue for writes before their handler is called.
  *
- * Minor collections copy whatever waits twice, and a major one then has to mark and sweep it. For a
- * write with its exchange, command and closures, that takes as long as the write itself. So while
- * writes have to wait, a small one waits as its request and its body alone.
+ * Minor collections copy whatever waits twice, and a major one then has to mark and sweep it. So
+ * while writes have to wait, a small one waits as its request and its body alone.
  *
  * Any other write goes to its handler, and then joins the same queue. So it can't overtake a waiting
  * write of its caller and stream.
