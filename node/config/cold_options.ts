@@ -48,7 +48,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     fallbackText: "`fs`",
     help: "Tiered storage for older data",
     details:
-      "Use the same store on all nodes. Once there is data, it only changes from `none`, or with `--cold-move-to`. With `--raft-memory`, the default is `memory`.",
+      "Use the same kind on all nodes. They share one S3 bucket, but each needs its own folder for `fs`. Once there is data, it only changes from `none`, or with `--cold-move-to`. With `--raft-memory`, the default is `memory`.",
   },
   coldRoot: {
     flag: "cold-root",
