@@ -133,7 +133,8 @@ export class LocalHost implements Host {
 
   async stop(): Promise<void> {
     this.#expectFailover();
-    assert.deepEqual(await this.server.stop(), { code: 0, signal: null }, "after SIGTERM");
+    const status = await this.server.stop();
+    assert.deepEqual(status, { code: 0, signal: null }, `after SIGTERM\n${await this.log()}`);
   }
 
   async kill(): Promise<void> {
