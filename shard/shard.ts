@@ -442,8 +442,9 @@ export class Shard {
 
   /** Processes a Raft message from another node. @throws Error if it is malformed */
   step(item: WireItem, from: MemberId, nowMs: number = this.#clock.monotonicMs()): void {
-    const replica = this.group(item.group);
+    const replica = this.group(item.group), { leader } = replica.core;
     replica.step(readMessage(item, from, replica.member, this.bodies), nowMs);
+    if (replica.core.leader !== leader) this.#publishLeader(replica, nowMs);
   }
 
   /** Processes heartbeats, or the reply to them, from another node; see `Heartbeats.receive()`. */
@@ -575,23 +576,18 @@ export class Shard {
       if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
       this.cold?.tick(nowMs, this.room.hot);
     }
-    this.#publishLeaders(nowMs, all);
+    // A leader that falls silent sends no message that would update the table.
+    for (const { groups, active } of this.#lanes) {
+      for (const group of all ? groups : active) this.#publishLeader(group, nowMs);
+    }
     this.#pace?.tick(nowMs);
     this.fitness.tick();
     this.#sweeper?.poll(nowMs);
     this.#tickCluster(this.#cluster, nowMs);
   }
 
-  /** @param all whether to include idle groups, whose leaders only change by falling silent */
-  #publishLeaders(nowMs: number, all: boolean): void {
-    for (const { groups, active } of this.#lanes) {
-      for (const group of all ? groups : active) {
-        this.leaders.publish(
-          group.id,
-          this.hearsLeader(group, nowMs) ? group.core.leader : undefined,
-        );
-      }
-    }
+  #publishLeader(group: Group, nowMs: number): void {
+    this.leaders.publish(group.id, this.hearsLeader(group, nowMs) ? group.core.leader : undefined);
   }
 
   #tickCluster(cluster: ClusterParts, nowMs: number): void {

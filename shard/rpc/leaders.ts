@@ -24,15 +24,18 @@ export function leaderNode(leader: MemberId | undefined): number {
   return node > 0 ? node : NO_NODE;
 }
 
-/** Creates the table that the shards of a node share: a node id for each group. */
+/** The table has these cells for each group: its leader's node, and how often that has changed. */
+const NODE = 0, CHANGES = 1, CELLS = 2;
+
+/** Creates the table that the shards of a node share. */
 export function sharedLeaders(groupCount: number): Uint32Array {
-  return new Uint32Array(new SharedArrayBuffer(groupCount * Uint32Array.BYTES_PER_ELEMENT));
+  return new Uint32Array(new SharedArrayBuffer(groupCount * CELLS * Uint32Array.BYTES_PER_ELEMENT));
 }
 
 interface Learned {
   readonly node: number;
-  /** What the table said at the time. */
-  readonly published: number;
+  /** The group's `CHANGES` at the time. */
+  readonly changes: number;
   readonly atMs: number;
 }
 
@@ -45,31 +48,37 @@ export class Leaders {
   /** @param table from {@linkcode sharedLeaders} */
   constructor(table: Uint32Array) {
     this.#table = table;
-    this.#learned = Array.from(table, () => undefined);
+    this.#learned = Array.from({ length: table.length / CELLS }, () => undefined);
   }
 
   /** Tells all shards who leads a group. Only the group's owner may call this. */
   publish(group: number, leader: MemberId | undefined): void {
     const node = leaderNode(leader);
-    // A write would take the cache line away from the other cores.
-    if (Atomics.load(this.#table, group) !== node) Atomics.store(this.#table, group, node);
+    if (this.#read(group, NODE) === node) return;
+    Atomics.store(this.#table, group * CELLS + NODE, node);
+    Atomics.add(this.#table, group * CELLS + CHANGES, 1);
   }
 
   /** The node that probably leads a group, or {@linkcode NO_NODE}. */
   nodeOf(group: number, nowMs: number): number {
-    const published = Atomics.load(this.#table, group), learned = this.#learned[group];
-    const isNewer = learned?.published === published && nowMs - learned.atMs < LEARNED_MS_MAX;
-    return isNewer ? learned.node : published;
+    const learned = this.#learned[group];
+    const isNewer = learned !== undefined && nowMs - learned.atMs < LEARNED_MS_MAX &&
+      learned.changes === this.#read(group, CHANGES);
+    return isNewer ? learned.node : this.#read(group, NODE);
   }
 
   /** Records that a node has replied as the leader. */
   confirm(group: number, node: number, nowMs: number): void {
-    const published = Atomics.load(this.#table, group);
-    this.#learned[group] = node === published ? undefined : { node, published, atMs: nowMs };
+    const changes = this.#read(group, CHANGES), isPublished = node === this.#read(group, NODE);
+    this.#learned[group] = isPublished ? undefined : { node, changes, atMs: nowMs };
   }
 
   /** Records that a node has refused to lead, or that a call to it has failed. */
   doubt(group: number, node: number, nowMs: number): void {
     if (this.nodeOf(group, nowMs) === node) this.confirm(group, NO_NODE, nowMs);
+  }
+
+  #read(group: number, cell: number): number {
+    return Atomics.load(this.#table, group * CELLS + cell);
   }
 }

@@ -43,4 +43,6 @@ Deno.test("a new entry of the table replaces what a shard has learned at once", 
   assert.equal(shard.nodeOf(GROUP, 1), 2);
   owner.publish(GROUP, "1.store");
   assert.equal(shard.nodeOf(GROUP, 1), 1);
+  owner.publish(GROUP, "3.store");
+  assert.equal(shard.nodeOf(GROUP, 1), 3, "also if the earlier leader is back");
 });
