@@ -69,13 +69,13 @@ export class Semaphore {
     this.#next();
   }
 
-  /** Acquires `size`, runs `work`, and releases it. */
-  async run<T>(signal: AbortSignal, work: () => Promise<T>, size: number = 1): Promise<T> {
-    await this.acquire(size, signal);
+  /** Acquires a size of 1, runs `work`, and releases it. */
+  async run<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    await this.acquire(1, signal);
     try {
       return await work();
     } finally {
-      this.release(size);
+      this.release(1);
     }
   }
 

@@ -210,8 +210,14 @@ export class RemoteGroups {
       () => new Semaphore(READ_BYTES_MAX, READS_WAITING_MAX),
     );
     if (room.isFull) return OVERLOADED;
-    // A call never rejects, so the node must be stopping.
-    return await room.run(signal, work, bytes).catch(() => NO_LEADER);
+    if (!room.tryAcquire(bytes)) {
+      try {
+        await room.acquire(bytes, signal);
+      } catch {
+        return NO_LEADER;
+      }
+    }
+    return await work().finally(() => room.release(bytes));
   }
 
   async #nextStretch(
