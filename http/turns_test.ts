@@ -174,9 +174,9 @@ for (const kind of READER_KINDS) {
 Deno.test("readers that have waited for a leader are served in turns", async () => {
   await using node = await given();
   await node.send("POST", "demo/news", "0");
-  const { streams } = node.runtime, read = streams.read.bind(streams);
+  const { streams } = node.runtime, read = streams.readLive.bind(streams);
   const elected = Promise.withResolvers<void>();
-  streams.read = (request) => elected.promise.then(() => read(request));
+  streams.readLive = (request) => elected.promise.then(() => read(request));
   const audience = node.join("sse");
   await node.clock.run(1_000);
   elected.resolve();
