@@ -222,9 +222,9 @@ Deno.test("a pattern follows a named stream that is replaced during a delivery",
 
 Deno.test("a long-poll whose patterns are still opening gets nothing after its token is revoked", async () => {
   await using node = await given();
-  const { streams } = node.runtime, read = streams.read.bind(streams);
+  const { streams } = node.runtime, read = streams.readLive.bind(streams);
   const elected = Promise.withResolvers<void>();
-  streams.read = (request) => elected.promise.then(() => read(request));
+  streams.readLive = (request) => elected.promise.then(() => read(request));
   const path = "/__ursula/live?pattern=demo/*&id=~&live=long-poll";
   const text = node.begin("GET", path, { headers: bearer("guest") }).then((got) => got.text());
   await node.clock.run(100);
