@@ -25,12 +25,15 @@ async function given(chats: number, settings: Partial<HttpSettings>) {
     }
   }
   await create(0, chats);
-  const { fanOut, streams } = node.plane.context, read = streams.read.bind(streams);
+  const { fanOut, streams } = node.plane.context;
   let mostWaiting = 0;
-  streams.read = (asked) => {
-    mostWaiting = Math.max(mostWaiting, fanOut.waiting);
-    return read(asked);
-  };
+  for (const method of ["read", "readLive"] as const) {
+    const read = streams[method].bind(streams);
+    streams[method] = (asked) => {
+      mostWaiting = Math.max(mostWaiting, fanOut.waiting);
+      return read(asked);
+    };
+  }
   const statuses: number[] = [], seen = new Set<string>(), waits: (UrsulaError | undefined)[] = [];
   const ursula = new Ursula("http://node", {
     async fetch(url, init) {
