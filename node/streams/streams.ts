@@ -1,5 +1,6 @@
 import {
   type CommandResult,
+  NO_LEADER,
   type PublishedSnapshot,
   type RangeReadBroken,
   type RangeReadRequest,
@@ -271,7 +272,6 @@ type Change = RetainStream | CancelMessage | CommandOf<"copy_step">;
 type Refused = Extract<CommandResult, { refused: unknown }>;
 
 const NOT_FOUND = { refused: "stream_not_found" } as const;
-const NO_LEADER: CommandResult = { unavailable: "no_leader" };
 const BUCKET_MISSING: CommandResult = { refused: "bucket_not_found" };
 const BUCKET_BUSY: CommandResult = { refused: "bucket_busy" };
 
