@@ -27,6 +27,13 @@ const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 5_000;
 const DECLINED_MAX = 1_000;
 
+/** When a suspect was first declined, and the values of `#ended` and `#met` when it last was. */
+interface Declined {
+  readonly sinceMs: number;
+  readonly ended: number;
+  readonly met: number;
+}
+
 /** The claims that run in one process. */
 export class Isolation {
   /** When each claim has begun to run. */
@@ -34,10 +41,11 @@ export class Isolation {
   /** The suspect that runs, or waits for the running claims to end. */
   #suspect: { readonly lease: Lease; readonly sinceMs: number } | undefined;
   #share = { sinceMs: 0, ms: 0 };
-  /** By suspect: when it was first declined, and the value of `#ended` when it last was. */
-  readonly #declined = new Map<string, { readonly sinceMs: number; readonly ended: number }>();
+  readonly #declined = new Map<string, Declined>();
   /** How many claims have run. */
   #ended = 0;
+  /** How often a suspect was declined for the first time since a claim had run. */
+  #met = 0;
   /** The longest time that a claim has run. */
   #longestMs = 0;
 
@@ -70,16 +78,18 @@ export class Isolation {
    */
   reserve(lease: Lease, key: string): boolean {
     if (this.#suspect && isLive(this.#suspect.lease)) return false;
-    const { sinceMs = Date.now(), ended } = this.#declined.get(key) ?? {};
+    const { sinceMs = Date.now(), ended, met } = this.#declined.get(key) ?? {};
     const isBusy = this.#ages().length > 0;
-    // A declined suspect goes to the back of the queue. If nothing has run since, nothing waits.
-    const isNeeded = isBusy || ended !== this.#ended;
+    // A declined suspect goes to the back of its group's queue, and the groups take turns. So no job
+    // waits if, since then, none has run and no further suspect has come.
+    const isNeeded = isBusy || ended !== this.#ended || met !== this.#met;
     const declines = isNeeded && isWithin(this.#share.sinceMs, this.#share.ms) ||
       isBusy && isWithin(sinceMs, OFFER_MS);
     // With a full table, accept this suspect. Otherwise, each could look new for ever.
     if (this.#declined.size >= DECLINED_MAX) this.#declined.clear();
     else if (declines) {
-      this.#declined.set(key, { sinceMs, ended: this.#ended });
+      if (ended !== this.#ended) this.#met++;
+      this.#declined.set(key, { sinceMs, ended: this.#ended, met: this.#met });
       return false;
     }
     this.#declined.delete(key);

@@ -38,6 +38,15 @@ Deno.test("the next suspect runs after one pause if no job waits", () => {
   assert.ok(isolation.reserve(newLease(), "second"));
 });
 
+Deno.test("the next suspect waits while others come, since jobs can be queued behind them", () => {
+  using time = new VirtualTime();
+  const isolation = afterSuspect(time);
+  for (const key of ["second", "third", "second", "fourth", "second"]) {
+    assert.ok(!isolation.reserve(newLease(), key));
+  }
+  assert.ok(isolation.reserve(newLease(), "fourth"));
+});
+
 Deno.test("a busy process first leaves a suspect to others, and then makes room for it", () => {
   using time = new VirtualTime();
   const isolation = new Isolation();

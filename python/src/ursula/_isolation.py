@@ -45,10 +45,12 @@ class Isolation:
         self._reserved_at = 0.0
         self._share = 0.0
         self._share_ends = 0.0
-        self._declined: dict[str, tuple[float, int]] = {}
-        """By suspect: when it was first declined, and the value of `_ended` when it last was."""
+        self._declined: dict[str, tuple[float, int, int]] = {}
+        """By suspect: when it was first declined, and `_ended` and `_met` when it last was."""
         self._ended = 0
         """How many leases have run."""
+        self._met = 0
+        """How often a suspect was declined for the first time since a lease had run."""
         self._longest = 0.0
         """The longest time that a lease has run."""
 
@@ -91,15 +93,17 @@ class Isolation:
         if self._suspect and _is_live(self._suspect):
             return False
         now = time.monotonic()
-        since, ended = self._declined.get(key, (now, None))
+        since, ended, met = self._declined.get(key, (now, None, None))
         is_busy = any(map(_is_live, self._running))
-        # A declined suspect goes to the back of the queue. If nothing has run since, nothing waits.
-        is_needed = is_busy or ended != self._ended
+        # A declined suspect goes to the back of its group's queue, and the groups take turns. So
+        # no job waits if, since then, none has run and no further suspect has come.
+        is_needed = is_busy or ended != self._ended or met != self._met
         if len(self._declined) >= DECLINED_MAX:
             # Accept this suspect. Otherwise, each could look new for ever.
             self._declined.clear()
         elif (is_needed and now < self._share_ends) or (is_busy and now < since + OFFER):
-            self._declined[key] = since, self._ended
+            self._met += ended != self._ended
+            self._declined[key] = since, self._ended, self._met
             return False
         self._declined.pop(key, None)
         self._reserved_at, self._suspect = now, lease
