@@ -71,17 +71,22 @@ export class RoundRobin<Item extends Queued> {
     const cursors = new Map<Caller<Item>, MapIterator<Fifo<Item>>>();
     // An entry of a `Map` that is deleted and set moves to the end, where iterators visit it again.
     for (const [name, caller] of this.#callers) {
-      let item: Item | undefined;
-      if (caller.debt >= 1) caller.debt--;
-      else {
-        const cursor = cursors.get(caller) ?? caller.streams.values();
-        cursors.set(caller, cursor);
-        item = this.#shift(caller, cursor, isReady);
-        if (item === undefined) continue;
-      }
-      this.#callers.delete(name);
-      if (caller.streams.size > 0) this.#callers.set(name, caller);
-      if (item !== undefined) yield item;
+      let isAlone: boolean;
+      do {
+        let item: Item | undefined;
+        if (caller.debt >= 1) caller.debt--;
+        else {
+          const cursor = cursors.get(caller) ?? caller.streams.values();
+          cursors.set(caller, cursor);
+          item = this.#shift(caller, cursor, isReady);
+          if (item === undefined) break;
+        }
+        // Moving the only entry of a `Map` would allocate a new table each time.
+        isAlone = this.#callers.size === 1 && caller.streams.size > 0;
+        if (!isAlone) this.#callers.delete(name);
+        if (!isAlone && caller.streams.size > 0) this.#callers.set(name, caller);
+        if (item !== undefined) yield item;
+      } while (isAlone);
     }
   }
 

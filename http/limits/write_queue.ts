@@ -271,8 +271,7 @@ export class WriteQueue {
 
   /** Returns the rejection of a write that has its turn, if its client or its token is gone. */
   #lastCheck(write: Waiter, exchange: Exchange, nowMs: number): Reply | undefined {
-    const hasLeft = this.#hasWaitedLong(write, nowMs) && exchange.request.signal.aborted;
-    if (hasLeft) return respondOverloaded();
+    if (this.#hasWaitedLong(write, nowMs) && hasLeft(exchange)) return respondOverloaded();
     if (exchange.hasOutlastedToken) return respondOutlasted();
     if (exchange.method === "PUT") this.#created.add(write.key);
   }
@@ -304,7 +303,9 @@ export class WriteQueue {
           prepared();
           return refusal === undefined ? propose() : Promise.resolve(refusal);
         };
-        return this.#hasWaitedLong(write, nowMs) ? askForSignal(exchange).then(go) : go();
+        const needsSignal = this.#hasWaitedLong(write, nowMs) &&
+          exchange.arrival?.hasLeft === undefined;
+        return needsSignal ? askForSignal(exchange).then(go) : go();
       },
       end: () => {
         prepared();
@@ -382,6 +383,10 @@ export class WriteQueue {
 /** Names the writes that keep their order: those of one caller to one stream. */
 function lineOf({ caller, key }: Waiter): string {
   return `${caller}\n${key}`;
+}
+
+function hasLeft({ arrival, request }: Exchange): boolean {
+  return arrival?.hasLeft ?? request.signal.aborted;
 }
 
 /** If a client has left, Deno only aborts the signal two microtasks after its first use. */

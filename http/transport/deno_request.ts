@@ -2,6 +2,40 @@ import type { HttpHeaders, HttpRequest } from "../request.ts";
 import { ReadHeaders } from "./read_headers.ts";
 
 /**
+ * The headers of a request that may have to wait. Deno keeps the lists from which it has iterated
+ * over them, about 1 KiB, for as long as the request. Asking for single ones leaves nothing behind.
+ */
+export class AskedHeaders implements HttpHeaders {
+  #source: Pick<HttpHeaders, "get">;
+  readonly #headers: Headers;
+
+  constructor(headers: Headers) {
+    this.#source = this.#headers = headers;
+  }
+
+  get(name: string): string | null {
+    return this.#source.get(name);
+  }
+
+  has(name: string): boolean {
+    return this.get(name) !== null;
+  }
+
+  keys(): ReturnType<HttpHeaders["keys"]> {
+    return this.#headers.keys();
+  }
+
+  /** Call this if the request may outlive its response, after which Deno answers no more. */
+  readAll(): void {
+    this.#source = readHeadersOf(this.#headers);
+  }
+}
+
+function readHeadersOf(headers: Headers): ReadHeaders {
+  return new ReadHeaders(new Map(headers));
+}
+
+/**
  * A request on Deno, with its headers read once. Each `Headers.get()` would validate its name, and
  * compare it with all others. Deno joins repeated headers, and leaves out an empty first value.
  */
@@ -11,13 +45,14 @@ export class DenoRequest implements HttpRequest {
   readonly headers: HttpHeaders;
   readonly sharesWindow?: true;
   arrived: HttpRequest["arrived"];
+  isHeld = false;
   readonly #request: Request;
 
-  constructor(request: Request) {
+  constructor(request: Request, headers: HttpHeaders = readHeadersOf(request.headers)) {
     this.#request = request;
     this.method = request.method;
     this.url = request.url;
-    this.headers = new ReadHeaders(new Map(request.headers));
+    this.headers = headers;
     // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
     if (this.method !== "GET" && !this.headers.has("host")) this.sharesWindow = true;
   }

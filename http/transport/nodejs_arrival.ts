@@ -29,6 +29,10 @@ export class NodejsArrival implements Arrival {
     return this.response.req.httpVersion;
   }
 
+  get hasLeft(): boolean {
+    return isGone(this.response);
+  }
+
   get completed(): Promise<void> {
     const to = this.response;
     return new Promise((resolve) => isGone(to) ? resolve() : to.once("close", resolve));

@@ -47,6 +47,15 @@ export function send({ status, headers, body }: Reply, to: ServerResponse): void
   }
 }
 
+/**
+ * Drops the text of a finished response's head, which Node keeps as dozens of strings. A response
+ * that has waited is in V8's old generation, and would keep them alive until a major collection.
+ */
+export function forgetHead(to: ServerResponse & { _header?: unknown }): void {
+  // Node only asks whether the field is empty. If it is ever renamed, this does nothing.
+  if (to.writableEnded && typeof to._header === "string") to._header = "sent";
+}
+
 function bytesOf(body: Exclude<Reply["body"], ReadableStream>): Uint8Array | undefined {
   if (body instanceof SharedBody) return body.bytes;
   // Convert a string body to bytes. Otherwise, Node would write the headers together with the

@@ -30,6 +30,8 @@ export interface Arrival {
   readonly httpVersion?: string | undefined;
   /** Only on Node. */
   readonly response?: NodejsResponse;
+  /** Whether the client has disconnected. Only on Node, where it is cheaper than a signal. */
+  readonly hasLeft?: boolean;
   /**
    * Only on our own listeners. It settles once the kernel has the whole response, or the connection
    * has closed. On Deno, that only holds for HTTP/1, and if it is read before the request has closed.
