@@ -1,4 +1,4 @@
-import { Fifo } from "../../shard/mod.ts";
+import { type Cursor, StreamTurns } from "./stream_turns.ts";
 
 /** The part of their own memory that a caller and a stream must leave free for others. */
 const HEADROOM = 1 / 8;
@@ -16,9 +16,8 @@ export interface Queued {
 }
 
 /** The items of one caller. */
-interface Caller<Item> {
-  /** In the order of their turns. */
-  readonly streams: Map<string, Fifo<Item>>;
+interface Caller<Item extends Queued> {
+  readonly items: StreamTurns<Item>;
   memoryBytes: number;
   /** How many turns the caller has to miss for its last items. */
   debt: number;
@@ -26,7 +25,7 @@ interface Caller<Item> {
 
 /**
  * A bounded queue in which callers take turns by cost (deficit round robin), and so do the streams
- * of a caller, item by item. A caller's items for one stream stay in order.
+ * of a caller ({@linkcode StreamTurns}). A caller's items for one stream stay in order.
  */
 export class RoundRobin<Item extends Queued> {
   /** The number of items. */
@@ -44,17 +43,20 @@ export class RoundRobin<Item extends Queued> {
   add(name: string, item: Item): boolean {
     const { key, memoryBytes } = item;
     const caller: Caller<Item> = this.#callers.get(name) ??
-      { streams: new Map(), memoryBytes: 0, debt: 0 };
-    const stream = caller.streams.get(key) ?? new Fifo<Item>();
-    const ownBytes = caller.memoryBytes + stream.size * memoryBytes;
+      { items: new StreamTurns(), memoryBytes: 0, debt: 0 };
+    const ownBytes = caller.memoryBytes + caller.items.sizeOf(key) * memoryBytes;
     if (memoryBytes + ownBytes * HEADROOM > this.#freeBytes) return false;
-    if (caller.streams.size === 0) this.#callers.set(name, caller);
-    if (stream.size === 0) caller.streams.set(key, stream);
-    stream.push(item);
+    if (caller.items.size === 0) this.#callers.set(name, caller);
+    caller.items.push(item);
     caller.memoryBytes += memoryBytes;
     this.#freeBytes -= memoryBytes;
     this.size++;
     return true;
+  }
+
+  /** Whether a caller has items. */
+  has(name: string): boolean {
+    return this.#callers.has(name);
   }
 
   /** Makes a caller miss turns, if it still has items. */
@@ -68,7 +70,7 @@ export class RoundRobin<Item extends Queued> {
    * ready is left out from then on, and keeps its place for the next iteration.
    */
   *take(isReady: (item: Item) => boolean): Generator<Item, void> {
-    const cursors = new Map<Caller<Item>, MapIterator<Fifo<Item>>>();
+    const cursors = new Map<Caller<Item>, Cursor<Item>>();
     // An entry of a `Map` that is deleted and set moves to the end, where iterators visit it again.
     for (const [name, caller] of this.#callers) {
       let isAlone: boolean;
@@ -76,37 +78,32 @@ export class RoundRobin<Item extends Queued> {
         let item: Item | undefined;
         if (caller.debt >= 1) caller.debt--;
         else {
-          const cursor = cursors.get(caller) ?? caller.streams.values();
+          const cursor = cursors.get(caller) ?? caller.items.cursor();
           cursors.set(caller, cursor);
           item = this.#shift(caller, cursor, isReady);
           if (item === undefined) break;
         }
         // Moving the only entry of a `Map` would allocate a new table each time.
-        isAlone = this.#callers.size === 1 && caller.streams.size > 0;
+        isAlone = this.#callers.size === 1 && caller.items.size > 0;
         if (!isAlone) this.#callers.delete(name);
-        if (!isAlone && caller.streams.size > 0) this.#callers.set(name, caller);
+        if (!isAlone && caller.items.size > 0) this.#callers.set(name, caller);
         if (item !== undefined) yield item;
       } while (isAlone);
     }
   }
 
-  /** Removes the first item of the caller's next stream that is ready. */
+  /** Removes the caller's next item that is ready. */
   #shift(
     caller: Caller<Item>,
-    cursor: MapIterator<Fifo<Item>>,
+    cursor: Cursor<Item>,
     isReady: (item: Item) => boolean,
   ): Item | undefined {
-    for (const stream of cursor) {
-      const item = stream.first;
-      if (item === undefined || !isReady(item)) continue;
-      stream.shift();
-      caller.streams.delete(item.key);
-      if (stream.size > 0) caller.streams.set(item.key, stream);
-      caller.debt += item.cost - 1;
-      caller.memoryBytes -= item.memoryBytes;
-      this.#freeBytes += item.memoryBytes;
-      this.size--;
-      return item;
-    }
+    const item = caller.items.shift(cursor, isReady);
+    if (item === undefined) return undefined;
+    caller.debt += item.cost - 1;
+    caller.memoryBytes -= item.memoryBytes;
+    this.#freeBytes += item.memoryBytes;
+    this.size--;
+    return item;
   }
 }

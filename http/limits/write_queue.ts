@@ -28,10 +28,11 @@ export const REQUEST_BYTES: number = 4 * 1024;
 /** The cost of the writes that start in one event loop iteration, where a small write costs 1. */
 export const BATCH_COST = 256;
 /**
- * Larger batches cost less per write, but each write waits for a few of them. So they are this
- * small for `SHARED_MS` after different callers have used the queue.
+ * How many callers without a backlog may each start a small write between two batches. In a batch,
+ * it would reach the journal one iteration later.
  */
-export const SHARED_BATCH_COST = 64;
+export const AHEAD_MAX = 16;
+/** For this long after different callers have used the queue, fewer large writes may overlap. */
 const SHARED_MS = 10_000;
 /** Asking whether a client has left is expensive, so it is only done after a wait this long. */
 const LONG_WAIT_MS = 2_000;
@@ -106,6 +107,8 @@ export class WriteQueue {
   readonly #preparing = new Set<string>();
   /** A create is proposed a moment after its start, so its stream's appends await the next batch. */
   readonly #created = new Set<string>();
+  /** The callers that have started a write ahead of the next batch. */
+  readonly #ahead = new Set<string>();
   /** What the writes that start in the current batch may still cost. */
   #costLeft = 0;
   #timer: Timer | undefined;
@@ -226,12 +229,24 @@ export class WriteQueue {
     const isAnother = caller !== (this.#lastCaller ?? caller);
     if (isAnother) this.#sharedUntilMs = clock.monotonicMs() + SHARED_MS;
     this.#lastCaller = caller;
+    if (this.#startsAhead(write)) return;
     if (this.#waiting.add(caller, write)) return this.#schedule();
     this.#answer(write, (exchange) => {
       exchange.delayReply(REJECTION_DELAY_MS);
       admission.refusedAsFull++;
       return this.#reject("the queue for writes is full");
     });
+  }
+
+  /** Starts a write at once if only other callers' writes wait. Returns whether it has. */
+  #startsAhead(write: Waiter): boolean {
+    const { caller, bytes } = write, ahead = this.#ahead;
+    if (this.size === 0 || this.#waiting.has(caller) || bytes > SMALL_BYTES_MAX) return false;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (ahead.size >= AHEAD_MAX || ahead.has(caller) || !this.#isReady(write, nowMs)) return false;
+    ahead.add(caller);
+    this.#takeTurn(write, nowMs);
+    return true;
   }
 
   #schedule(): void {
@@ -243,31 +258,36 @@ export class WriteQueue {
   readonly #startBatch = (): void => {
     this.#isScheduled = false;
     this.#created.clear();
-    const isShared = this.#options.clock.monotonicMs() < this.#sharedUntilMs;
-    this.#costLeft = isShared ? SHARED_BATCH_COST : BATCH_COST;
+    this.#costLeft = BATCH_COST;
+    this.#ahead.clear();
     this.#fillBatch();
   };
 
   /** Starts writes until the batch is full, or none is ready. */
   readonly #fillBatch = (): void => {
-    const { admission, clock } = this.#options, preparing = this.#preparing;
-    const nowMs = clock.monotonicMs(), isShared = nowMs < this.#sharedUntilMs;
+    const nowMs = this.#options.clock.monotonicMs();
+    const isReady = (write: Waiter) => this.#isReady(write, nowMs);
     this.#isResuming = false;
-    const isReady = (write: Waiter) =>
-      admission.hasRoom(write, nowMs, isShared) && !this.#created.has(write.key) &&
-      (preparing.size === 0 || !preparing.has(lineOf(write)));
     for (const write of this.#costLeft > 0 ? this.#waiting.take(isReady) : []) {
-      if (write.early !== undefined) this.#startEarly(write, nowMs);
-      else {
-        const refusal = this.#lastCheck(write, write.exchange, nowMs);
-        if (refusal === undefined) this.#start(write, nowMs);
-        else write.resolve(refusal);
-      }
+      this.#takeTurn(write, nowMs);
       this.#costLeft -= write.cost;
       if (this.#costLeft <= 0) break;
     }
     if (this.#costLeft <= 0 || this.#created.size > 0) this.#schedule();
   };
+
+  #isReady(write: Waiter, nowMs: number): boolean {
+    return this.#options.admission.hasRoom(write, nowMs, nowMs < this.#sharedUntilMs) &&
+      !this.#created.has(write.key) &&
+      (this.#preparing.size === 0 || !this.#preparing.has(lineOf(write)));
+  }
+
+  #takeTurn(write: Waiter, nowMs: number): void {
+    if (write.early !== undefined) return this.#startEarly(write, nowMs);
+    const refusal = this.#lastCheck(write, write.exchange, nowMs);
+    if (refusal === undefined) this.#start(write, nowMs);
+    else write.resolve(refusal);
+  }
 
   /** Returns the rejection of a write that has its turn, if its client or its token is gone. */
   #lastCheck(write: Waiter, exchange: Exchange, nowMs: number): Reply | undefined {

@@ -8,10 +8,10 @@ import { SimClock } from "../../tests/sim/clock.ts";
 import type { Exchange } from "../exchange.ts";
 import type { HttpSettings } from "../settings.ts";
 import {
+  AHEAD_MAX,
   BATCH_COST,
   REJECTION_DELAY_MS,
   REQUEST_BYTES,
-  SHARED_BATCH_COST,
   WAIT_MS_MAX,
 } from "./write_queue.ts";
 
@@ -59,19 +59,39 @@ Deno.test("a write starts at once if there is room, without identifying its call
   assert.deepEqual(started, [1, 32 << 20]);
 });
 
-Deno.test("a burst starts in batches, which are smaller if several callers write", async () => {
-  for (const [callers, batch] of [[1, BATCH_COST], [2, SHARED_BATCH_COST]] as const) {
-    let sent = 0, started = 0;
-    const clock = new SimClock(), callerOf = () => `${sent % callers}`;
-    const queue = givenWriteQueue({ clock, groupOf: Number, callerOf });
-    for (; sent < 2_000; sent++) {
-      void queue.run(EXCHANGE, `${sent}`, 0, () => new Promise(() => started++));
-    }
-    assert.equal(started, IN_FLIGHT_MIN);
-    while (started === IN_FLIGHT_MIN) await clock.step();
-    assert.equal(started, IN_FLIGHT_MIN + batch);
-    await clock.run(1);
-    assert.equal(started, 2_000);
+/** A queue with a burst of 2,000 writes, which never end, and of which `IN_FLIGHT_MIN` have begun. */
+function givenBurst() {
+  const clock = new SimClock(), started: string[] = [];
+  let caller = "", sent = 0;
+  const queue = givenWriteQueue({ clock, groupOf: Number, callerOf: () => caller });
+  const send = (from: string): void => {
+    caller = from;
+    void queue.run(EXCHANGE, `${sent++}`, 0, () => new Promise(() => started.push(from)));
+  };
+  while (sent < 2_000) send("heavy");
+  assert.equal(started.length, IN_FLIGHT_MIN);
+  const nextBatch = async (): Promise<number> => {
+    const before = started.length;
+    while (started.length === before) await clock.step();
+    return started.length - before;
+  };
+  return { clock, started, send, nextBatch };
+}
+
+Deno.test("a burst starts in batches", async () => {
+  const { clock, started, nextBatch } = givenBurst();
+  assert.equal(await nextBatch(), BATCH_COST);
+  await clock.run(1);
+  assert.equal(started.length, 2_000);
+});
+
+Deno.test("a few callers without a backlog start one write ahead of each batch", async () => {
+  const { started, send, nextBatch } = givenBurst();
+  for (const round of ["a", "b"]) {
+    const before = started.length, callers = Array.from({ length: 50 }, (_, n) => round + n);
+    for (const caller of ["heavy", ...callers]) [caller, caller].forEach(send);
+    assert.deepEqual(started.slice(before), callers.slice(0, AHEAD_MAX));
+    assert.equal(await nextBatch(), BATCH_COST);
   }
 });
 
