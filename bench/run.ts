@@ -23,7 +23,7 @@ import { history } from "./scenarios/history.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSaturated, liveSpread } from "./scenarios/live_spread.ts";
 import { multiWrite, tokenCost } from "./scenarios/many_answers.ts";
-import { clusterOverload, overload } from "./scenarios/overload.ts";
+import { overload } from "./scenarios/overload.ts";
 import { parked } from "./scenarios/parked.ts";
 import { routes } from "./scenarios/routes.ts";
 import { scaling } from "./scenarios/scaling.ts";
@@ -53,7 +53,7 @@ const PUBLISHED: Scenario[] = [
   scaling,
 ];
 /** These have no table. They show whether a change has made something worse. */
-const CHECKS: Scenario[] = [clusterOverload, costs, greedy, parked, startMemory];
+const CHECKS: Scenario[] = [costs, greedy, parked, startMemory];
 const SCENARIOS = [...PUBLISHED, ...CHECKS];
 
 /** The length of a round, unless a scenario has its own. */

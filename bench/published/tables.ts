@@ -102,8 +102,15 @@ const TABLES: readonly Table[] = [
   {
     heading: "Overload",
     scenario: "overload",
-    corner: "One node",
-    rows: asNamed("On Node", "On Deno", "On Node, with a token", "On Deno, with a token"),
+    corner: "Server",
+    rows: asNamed(
+      "On Node",
+      "On Deno",
+      "On Node, with a token",
+      "On Deno, with a token",
+      "Three nodes on Node",
+      "Three nodes on Deno",
+    ),
     columns: {
       "Completed, % of capacity": "% of capacity",
       "p99, ms": "accepted p99 ms",
