@@ -1,10 +1,12 @@
-/** What `Outgoing` relies on in Deno's server. @module */
+/** What `Outgoing` and the lobby rely on in Deno's server. @module */
 
 import assert from "node:assert/strict";
 import { SystemClock } from "../../io/clock.ts";
 import { eventually } from "../../tests/eventually.ts";
 import { exchange, RawConnection, request } from "../../tests/http/raw.ts";
 import { respond } from "../reply.ts";
+import type { HttpRequest } from "../request.ts";
+import { type Aside, setAside } from "./aside.ts";
 import { Outgoing } from "./outgoing.ts";
 import { listen } from "./serve.ts";
 import { StalledClients } from "./stalled_clients.ts";
@@ -105,4 +107,30 @@ Deno.test("headers are found in lower case, with their repeats, whatever their n
     await listener.stop();
   }
   assert.deepEqual(found, ["1, 2", "c", "p", null]);
+});
+
+Deno.test("while a request is set aside, another one keeps its headers beyond its response", async () => {
+  const { promise: whenAside, resolve: onAside } = Promise.withResolvers<Aside>();
+  let other: HttpRequest | undefined;
+  const listener = await listen((asked, arrival) =>
+    new Promise((resolve) => {
+      assert.ok(arrival);
+      if (asked.method === "PUT") return onAside(setAside({ request: asked, arrival, resolve }));
+      other = asked;
+      resolve(respond(204, {}));
+    }), { hostname: "127.0.0.1", port: 0, shared: false, log: () => {} });
+  const send = (method: string) =>
+    fetch(`http://127.0.0.1:${listener.port}`, { method, headers: { "stream-seq": method } });
+  try {
+    const waiting = send("PUT"), aside = await whenAside;
+    assert.equal((await send("POST")).status, 204);
+    const { request: { headers }, resolve } = aside.resume();
+    const found = [headers.get("stream-seq"), headers.has("stream-seq"), headers.has("if-match")];
+    resolve(respond(204, {}));
+    assert.equal((await waiting).status, 204);
+    assert.deepEqual(found, ["PUT", true, false]);
+    assert.equal(other?.headers.get("stream-seq"), "POST");
+  } finally {
+    await listener.stop();
+  }
 });
