@@ -18,8 +18,6 @@ export interface HttpRequest extends Pick<Request, "method" | "url" | "body" | "
    * multi-write, and for a write that waits before its handler. Its memory is counted already.
    */
   arrived?: Uint8Array | ErrorCode | undefined;
-  /** Set, before the handler returns, for a write that is going to wait in the lobby. */
-  isHeld?: boolean;
   /**
    * Whether unread bytes of the body block the other requests of its connection, as with HTTP/2 on
    * Deno. Such a body must not wait.

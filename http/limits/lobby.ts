@@ -69,7 +69,6 @@ export class Lobby {
     if (limiter.limitsWritesOf(credentials)) return false;
     // With HTTP/2, Deno only reports that a client has left if the signal was in use by then.
     if (request.sharesWindow) void request.signal;
-    request.isHeld = true;
     this.#enter({ request, arrival, resolve }, key, credentials);
     return true;
   }

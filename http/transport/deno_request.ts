@@ -3,18 +3,17 @@ import { ReadHeaders } from "./read_headers.ts";
 
 /**
  * The headers of a request that may have to wait. Deno keeps the lists from which it has iterated
- * over them, about 1 KiB, for as long as the request. Asking for single ones leaves nothing behind.
+ * over them, about 1 KiB, for as long as the request. Asking for single ones builds none.
  */
-export class AskedHeaders implements HttpHeaders {
-  #source: Pick<HttpHeaders, "get">;
+class AskedHeaders implements HttpHeaders {
   readonly #headers: Headers;
 
   constructor(headers: Headers) {
-    this.#source = this.#headers = headers;
+    this.#headers = headers;
   }
 
   get(name: string): string | null {
-    return this.#source.get(name);
+    return this.#headers.get(name);
   }
 
   has(name: string): boolean {
@@ -24,15 +23,6 @@ export class AskedHeaders implements HttpHeaders {
   keys(): ReturnType<HttpHeaders["keys"]> {
     return this.#headers.keys();
   }
-
-  /** Call this if the request may outlive its response, after which Deno answers no more. */
-  readAll(): void {
-    this.#source = readHeadersOf(this.#headers);
-  }
-}
-
-function readHeadersOf(headers: Headers): ReadHeaders {
-  return new ReadHeaders(new Map(headers));
 }
 
 /**
@@ -45,14 +35,15 @@ export class DenoRequest implements HttpRequest {
   readonly headers: HttpHeaders;
   readonly sharesWindow?: true;
   arrived: HttpRequest["arrived"];
-  isHeld = false;
   readonly #request: Request;
 
-  constructor(request: Request, headers: HttpHeaders = readHeadersOf(request.headers)) {
+  constructor(request: Request, mayWait = false) {
     this.#request = request;
     this.method = request.method;
     this.url = request.url;
-    this.headers = headers;
+    this.headers = mayWait
+      ? new AskedHeaders(request.headers)
+      : new ReadHeaders(new Map(request.headers));
     // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
     if (this.method !== "GET" && !this.headers.has("host")) this.sharesWindow = true;
   }
