@@ -19,8 +19,9 @@ import { type Signals, signalsOf } from "../signals/channel.ts";
 import type { Access, Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { ContentType } from "../writing/content_type.ts";
+import { createStream } from "../writing/create.ts";
 import { queueOfCaller } from "../writing/invocations.ts";
-import { authorOf, deleting } from "../writing/known.ts";
+import { deleting } from "../writing/known.ts";
 import { WriteQueue } from "../writing/queue.ts";
 import {
   cancelScheduled,
@@ -35,13 +36,7 @@ import type { AppendOptions } from "../writing/transfer.ts";
 import { type Fold, foldOf } from "./fold.ts";
 import { type Retention, retentionHeaders } from "./retention.ts";
 import { type StreamRef, streamRef } from "./stream_ref.ts";
-import {
-  type CreateOptions,
-  creationOf,
-  headOf,
-  type StreamInfo,
-  streamInfoOf,
-} from "./stream_settings.ts";
+import { type CreateOptions, headOf, type StreamInfo, streamInfoOf } from "./stream_settings.ts";
 
 /** A message that you can append to a stream of `T`. */
 export type Message<T> = T extends Uint8Array ? Bytes : T;
@@ -144,14 +139,14 @@ export class Stream<T = unknown, S = unknown> {
   }
 
   /**
-   * Creates the stream, and its bucket if necessary.
+   * Creates the stream with its first `messages`, if any, and its bucket if necessary.
    *
-   * @returns false if the stream already exists with the same settings
+   * @returns false if the stream already exists with the same settings. None of the `messages` are
+   * stored then.
    * @throws {UrsulaError} `stream_exists` if it has other settings
    */
-  async create(options: CreateOptions = {}): Promise<boolean> {
-    const { path, request, contentType } = creationOf(this.#ref, options);
-    const isNew = await this.#ref.connection.put(path, { ...request, author: authorOf(this.#ref) });
+  async create(options: CreateOptions<Chunk<T>> = {}): Promise<boolean> {
+    const { isNew, contentType } = await createStream(this.#ref, options);
     this.#contentType.set(contentType);
     return isNew;
   }

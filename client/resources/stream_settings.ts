@@ -12,8 +12,13 @@ import type { RequestOptions, ServerRequest } from "../transport/request.ts";
 import { type Retention, retentionHeaders } from "./retention.ts";
 import type { StreamRef } from "./stream_ref.ts";
 
-/** Options of `Stream.create()`. */
-export interface CreateOptions extends RequestOptions, Retention {
+/** Options of `Stream.create()`, for messages `M`. */
+export interface CreateOptions<M = never> extends RequestOptions, Retention {
+  /**
+   * The first messages, which are stored together with the stream in one request. If the stream
+   * exists, none of them are stored. A byte stream takes only one.
+   */
+  readonly messages?: readonly M[] | undefined;
   /** The content type of all messages. @default "application/json" */
   readonly contentType?: string | undefined;
   /** Delete the stream after this many seconds without a read or an append. */
@@ -71,8 +76,8 @@ export interface Creation {
   readonly contentType: string | undefined;
 }
 
-/** Returns the request for `Stream.create()`. */
-export function creationOf({ paths }: StreamRef, options: CreateOptions): Creation {
+/** Returns the request for `Stream.create()`, without its messages. */
+export function creationOf({ paths }: StreamRef, options: CreateOptions<unknown>): Creation {
   const { ttlSeconds, expiresAt, forkOf, forkOffset, yjs, signal } = options;
   const usualType = yjs ? BYTES_TYPE : JSON_TYPE;
   const contentType = options.contentType ?? (forkOf ? undefined : usualType);

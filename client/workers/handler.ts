@@ -42,7 +42,7 @@ export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
   write(
     to: Stream | string,
     source: Source<unknown> | StartSource<unknown>,
-    options?: Omit<CreateOptions, "forkOf" | "forkOffset">,
+    options?: Omit<CreateOptions, "forkOf" | "forkOffset" | "messages">,
   ): Promise<void>;
 }
 

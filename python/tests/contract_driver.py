@@ -38,6 +38,7 @@ type Json = dict[str, Any]
 
 FEATURES = [
     "bulk deletes",
+    "forks",
     "listings",
     "multi-writes",
     "scheduled messages",
@@ -152,6 +153,11 @@ class Driver:
                 await self.work(command)
             case "webhook":
                 return await run_webhook(self.client, command)
+            case "createWith":
+                content_type = "application/octet-stream" if command.get("bytes") else None
+                new = self.client.stream(command["stream"], content_type=content_type)
+                messages, source = command["messages"], command.get("forkOf")
+                return await done(new.create(messages=messages, fork_of=source))
             case _ if "bucket" in command:
                 return await run_on_bucket(self.client.bucket(command["bucket"]), command)
             case _ if "subscription" in command:

@@ -8,10 +8,11 @@ use std::{
 use futures::future::BoxFuture;
 use jiff::Timestamp;
 use reqwest::Method;
+use uuid::Uuid;
 
 use crate::{
-    Bucket, DurableStream, Error, Format, Limit, Result,
-    format::BYTES_TYPE,
+    Bucket, DurableStream, Encode, Error, Format, Limit, Result,
+    format::{BYTES_TYPE, json_array},
     stream::Remote,
     transport::{Request, seconds},
 };
@@ -26,7 +27,31 @@ impl<F: Format> DurableStream<F> {
     pub fn create(&self) -> CreateStream {
         let request = Request::new(Method::PUT, &self.remote.paths.stream)
             .header("content-type", self.content_type.as_deref().or(Some(BYTES_TYPE)));
-        CreateStream { remote: self.remote.clone(), request, expires_at: None }
+        CreateStream {
+            remote: self.remote.clone(),
+            request,
+            expires_at: None,
+            body: Ok(Vec::new()),
+        }
+    }
+
+    /// Like [`create`](Self::create), and stores the first messages together with the stream.
+    /// Resolves to false if the stream already exists, and then stores none of them.
+    ///
+    /// # Errors
+    ///
+    /// `invalid_input` for more than one message of a [`ByteStream`](crate::ByteStream).
+    pub fn create_with<M>(&self, messages: impl IntoIterator<Item = M>) -> CreateStream
+    where
+        F: Encode<M>,
+    {
+        let encoded: Result<Vec<_>> = messages.into_iter().map(F::encode).collect();
+        let body = encoded.and_then(|messages| match messages.len() {
+            1.. if F::IS_JSON => Ok(json_array(&messages)),
+            0 | 1 => Ok(messages.concat()),
+            _ => Err(Error::invalid("several first messages must be JSON: join the bytes")),
+        });
+        CreateStream { body, ..self.create() }
     }
 }
 
@@ -37,6 +62,8 @@ pub struct CreateStream {
     remote: Arc<Remote>,
     request: Request,
     expires_at: Option<SystemTime>,
+    /// The first messages.
+    body: Result<Vec<u8>>,
 }
 
 impl CreateStream {
@@ -74,7 +101,17 @@ impl IntoFuture for CreateStream {
             let time = self.expires_at.map(Timestamp::try_from).transpose();
             let time = time.map_err(|_| Error::invalid("expires_at is out of range"))?;
             let request = self.request.header("stream-expires-at", time.map(|t| format!("{t:.3}")));
-            Ok(self.remote.write(&request).await?.status == 201)
+            let mut request = Request { body: self.body?.into(), ..request };
+            if !request.body.is_empty() {
+                // After a lost response, the stream exists. The server then names the producer if
+                // it was this one.
+                request = request
+                    .header("producer-id", Some(Uuid::new_v4().simple()))
+                    .header("producer-epoch", Some(0))
+                    .header("producer-seq", Some(0));
+            }
+            let response = self.remote.write(&request).await?;
+            Ok(response.status == 201 || response.has("producer-seq"))
         })
     }
 }

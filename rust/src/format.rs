@@ -96,6 +96,11 @@ pub(crate) fn check_format(content_type: &str, expects_json: bool) -> Result<()>
     Err(Error::new("content_type_mismatch", message))
 }
 
+/// The server makes each element a message, so that an array stays one.
+pub(crate) fn json_array(messages: &[impl Borrow<[u8]>]) -> Vec<u8> {
+    [b"[", &*messages.join(&b','), b"]"].concat()
+}
+
 pub(crate) fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     serde_json::from_slice(bytes).map_err(|cause| {
         let name = std::any::type_name::<T>();

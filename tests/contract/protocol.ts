@@ -12,6 +12,7 @@ export type Feature =
   | "call control"
   | "fold removal"
   | "follow"
+  | "forks"
   /** Each command runs in an invocation, whose requests and timers end with it. */
   | "invocations"
   | "json text"
@@ -172,6 +173,8 @@ export type Command =
   /** Starts a command, and ends the invocation as soon as a GET of the URL `until` is answered. */
   | { op: "abandon"; command: Command; until: string }
   | { op: "create" | "close" | "delete" } & Target
+  /** Creates a stream with its first messages. Returns whether it is new. */
+  | { op: "createWith"; messages: readonly unknown[]; forkOf?: string } & Target
   /** Changes one limit. */
   | { op: "retain"; maxAgeSeconds?: Limit; maxBytes?: Limit } & Target
   /** Returns the offset after the message. */

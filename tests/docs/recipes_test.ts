@@ -119,6 +119,7 @@ console.log((await waiting()).length);`;
 /** Sends itself a signal after a certain step of the outbox recipe. */
 const INTERRUPTED = `
 import pg from "pg";
+import { Ursula } from "@ursula/client";
 const [signal, last] = Deno.args as [Deno.Signal, string];
 function watched(run: (...args: any[]) => any, step?: string) {
   return async function (this: unknown, ...args: any[]) {
@@ -130,7 +131,8 @@ function watched(run: (...args: any[]) => any, step?: string) {
   };
 }
 pg.Client.prototype.query = watched(pg.Client.prototype.query);
-globalThis.fetch = watched(fetch, "PUT");
+const streams = Object.getPrototypeOf(new Ursula("http://127.0.0.1:4437").stream("jobs/any"));
+streams.create = watched(streams.create, "PUT");
 await import("./outbox.ts");`;
 
 longTest("the outbox recipe stores each job once, whatever happens to its program", async () => {

@@ -12,7 +12,7 @@ from ._iterators import ReadIterator
 from ._later import Scheduled, Waiting
 from ._reader import Batch, Page
 from ._scheduler import find_scheduler
-from ._stream import AsyncStream, ReadOptions
+from ._stream import AsyncStream, ReadOptions, StreamSettings
 from ._writer import AsyncWriter, check_source
 
 
@@ -80,7 +80,6 @@ class Stream[T](Wrapper[AsyncStream[T]]):
     def __repr__(self) -> str:
         return f"Stream({self.name!r})"
 
-    create = blocking(AsyncStream[Any].create)
     info = blocking(AsyncStream[Any].info)
     retain = blocking(AsyncStream[Any].retain)
     cancel = blocking(AsyncStream[Any].cancel)
@@ -91,6 +90,21 @@ class Stream[T](Wrapper[AsyncStream[T]]):
     delete_checkpoint = blocking(AsyncStream[Any].delete_checkpoint)
     set_fold = blocking(AsyncStream[Any].set_fold)
     state = blocking(AsyncStream[Any].state)
+
+    def create(
+        self,
+        *,
+        messages: Iterable[T] = (),
+        fork_of: str | None = None,
+        fork_offset: str | None = None,
+        **settings: Unpack[StreamSettings],
+    ) -> bool:
+        """Creates the stream with its first messages, unless it exists. See `AsyncStream`."""
+        # Generators and serializers can block, so they run before the scheduler's lock is taken.
+        first: list[Any] = self._inner._kept(messages)
+        return wait_for(
+            self._inner.create(messages=first, fork_of=fork_of, fork_offset=fork_offset, **settings)
+        )
 
     def append(self, message: T, *, if_match: str | None = None, seq: str | None = None) -> str:
         """Stores a message exactly once, and returns the offset after it. See `AsyncStream`."""

@@ -142,6 +142,16 @@ def json_array(bodies: list[bytes]) -> bytes:
     return b"[" + b",".join(bodies) + b"]"
 
 
+def first_body(messages: list[Message], content_type: str) -> bytes:
+    """Returns the body of a request that creates a stream with these messages."""
+    bodies = [message.encode(content_type) for message in messages]
+    if is_json(content_type):
+        return json_array(bodies)
+    if len(bodies) > 1:
+        raise TypeError("several first messages must be JSON: join the bytes")
+    return bodies[0]
+
+
 def to_seconds(duration: timedelta) -> float:
     if not isinstance(duration, timedelta):
         raise TypeError(f"expected a timedelta, such as timedelta(seconds=30), not {duration!r}")

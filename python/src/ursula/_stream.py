@@ -4,6 +4,7 @@ from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable, It
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from secrets import token_urlsafe
 from typing import Any, TypedDict, Unpack
 
 from ._cancellation import deleting
@@ -12,6 +13,7 @@ from ._content import (
     BYTES_TYPE,
     JSON_TYPE,
     Message,
+    first_body,
     is_json,
     to_json,
     to_since,
@@ -107,6 +109,7 @@ class AsyncStream[T]:
     async def create(
         self,
         *,
+        messages: Iterable[T] = (),
         fork_of: str | None = None,
         fork_offset: str | None = None,
         **settings: Unpack[StreamSettings],
@@ -114,16 +117,36 @@ class AsyncStream[T]:
         """Creates the stream, and its bucket if necessary. Returns False if it already exists.
 
         Args:
+            messages: The first messages, which are stored together with the stream. If the stream
+                exists, none of them are stored. A byte stream takes only one.
             fork_of: Start with the messages of this stream, up to `fork_offset` or its end.
 
         Raises:
             UrsulaError: `stream_exists` if it exists with other settings.
         """
-        fork: Fields = {"stream-fork-offset": fork_offset}
+        first = self._kept(messages)
+        headers: Fields = {"stream-fork-offset": fork_offset}
+        content_type = self.content_type
         if fork_of:
             source = Paths.of(fork_of).flat
-            fork = {**fork, "stream-forked-from": source, "content-type": self.content_type}
-        return (await self._put(settings, fork)).status_code == 201
+            headers = {**headers, "stream-forked-from": source, "content-type": content_type}
+            if first and not content_type:
+                # The PUT explains a source that is missing or can't be read.
+                with ignoring("forbidden", *GONE):
+                    author = self._producer().new_author()
+                    head = await self._connection.send("HEAD", source, author=author)
+                    content_type = head.headers.get("content-type")
+        if not first:
+            return (await self._put(settings, headers)).status_code == 201
+        # After a lost response, the stream exists. The server names this producer if it made it.
+        producer: Fields = {
+            "producer-id": token_urlsafe(16),
+            "producer-epoch": 0,
+            "producer-seq": 0,
+        }
+        body = first_body(first, content_type or JSON_TYPE)
+        response = await self._put(settings, {**headers, **producer}, body)
+        return response.status_code == 201 or "producer-seq" in response.headers
 
     async def info(self) -> StreamInfo | None:
         """Describes the stream, or returns None if it doesn't exist."""
@@ -383,11 +406,14 @@ class AsyncStream[T]:
         """
         return await self._reader({}).state(lenient=lenient)
 
+    def _kept(self, messages: Iterable[T]) -> list[Message]:
+        check_source(messages)
+        return [Message.of(message, self.by_alias) for message in messages]
+
     def _joined(self, messages: Iterable[T]) -> Message:
         if not is_json(self.content_type or JSON_TYPE):
             raise TypeError("only JSON messages can be stored all or nothing: use extend()")
-        check_source(messages)
-        return Message.joined(messages, self.by_alias)
+        return Message.joined(self._kept(messages), self.by_alias)
 
     async def _append(
         self, message: Message, content_type: str | None, if_match: str | None, seq: str | None
@@ -468,11 +494,13 @@ class AsyncStream[T]:
             builds_state=builds_state,
         )
 
-    async def _put(self, settings: StreamSettings, own: Fields) -> Response:
+    async def _put(
+        self, settings: StreamSettings, own: Fields, body: bytes | None = None
+    ) -> Response:
         headers = {"content-type": self.content_type or JSON_TYPE, **_headers_for(settings), **own}
         author = self._producer().new_author()
         response = await self._connection.send(
-            "PUT", self._paths.flat, headers=headers, collect=True, author=author
+            "PUT", self._paths.flat, headers=headers, body=body, collect=True, author=author
         )
         self._producer().content_type = response.headers.get("content-type")
         return response

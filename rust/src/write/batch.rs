@@ -7,7 +7,7 @@ use reqwest::Method;
 use super::owner::Owner;
 use crate::{
     Condition, Error, Position, Result,
-    format::is_json,
+    format::{is_json, json_array},
     transport::{Paths, Request},
 };
 
@@ -82,7 +82,7 @@ impl Options {
         messages: &[&[u8]],
     ) -> Result<Request> {
         let (path, body) = match messages {
-            _ if self.is_json() => (&paths.stream, [b"[", &*messages.join(&b','), b"]"].concat()),
+            _ if self.is_json() => (&paths.stream, json_array(messages)),
             [message] => (&paths.stream, message.to_vec()),
             _ => (&paths.batch, length_prefixed(messages)?),
         };

@@ -33,6 +33,7 @@ export const FEATURES: readonly Feature[] = [
   "call control",
   "fold removal",
   "follow",
+  "forks",
   "json text",
   "listings",
   "multi-writes",
@@ -213,6 +214,11 @@ async function runOnStream(
     case "close":
     case "delete":
       return void await stream[command.op]({ signal });
+    case "createWith": {
+      const { messages, forkOf, bytes } = command;
+      const contentType = bytes ? "application/octet-stream" : undefined;
+      return stream.create({ messages, forkOf, contentType, signal });
+    }
     case "retain":
       return await stream.retain({ ...command, signal });
     case "append": {

@@ -14,6 +14,7 @@ import { CHECKPOINTS } from "./checkpoints.ts";
 import { CONDITIONS } from "./conditions.ts";
 import { CRASHES } from "./crashes.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
+import { FIRST_MESSAGES } from "./first_messages.ts";
 import { FOLDS } from "./folds.ts";
 import { GAPS } from "./gaps.ts";
 import { LINEAGE } from "./lineage.ts";
@@ -66,6 +67,7 @@ const GROUPS = {
   "recreated streams": RECREATED,
   arguments: ARGUMENTS,
   messages: MESSAGES,
+  "first messages": FIRST_MESSAGES,
   buckets: BUCKETS,
   folds: FOLDS,
 };

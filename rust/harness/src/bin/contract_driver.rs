@@ -273,6 +273,10 @@ where
 {
     Ok(match text(&command["op"]) {
         "create" => stream.create().await.map(drop)?.into(),
+        "createWith" => {
+            let messages = command["messages"].as_array().unwrap().iter().map(M::from_plain);
+            stream.create_with(messages).await?.into()
+        }
         "close" => stream.close().await.map(drop)?.into(),
         "delete" => stream.delete().await?.into(),
         "retain" => match limit(&command["maxAgeSeconds"], Duration::from_secs) {
