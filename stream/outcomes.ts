@@ -234,6 +234,8 @@ export interface OfferedStream {
   readonly lostLeases?: number | undefined;
   /** How many bytes of events before `acked` were deleted without an acknowledgement. */
   readonly lost?: number | undefined;
+  /** Whether a replay begins here, although the stream had earlier messages and has no state. */
+  readonly lacksBeginning?: boolean | undefined;
   /** Whether this offer is the retry of a single event that was given up. */
   readonly retry?: boolean | undefined;
   /** Whether the event is retried although its dead letter had already been resolved (a replay). */

@@ -96,9 +96,10 @@ export function weighCursorSet({ id, pattern, wakeStream, links, queue, loss }: 
 }
 
 /** Returns the memory of a cursor set's cursors, including its state about failed events. */
-export function weighPositions({ cursors, held, deleted, atRisk, queue }: CursorSet): number {
+export function weighPositions({ cursors, held, deleted, cut, atRisk, queue }: CursorSet): number {
   let bytes = (cursors.size + (held?.size ?? 0)) * POSITION_BYTES +
     (deleted?.size ?? 0) * ENTRY_BYTES;
+  if (cut !== undefined) bytes += MAP_BYTES + linkBytes(cut, ENTRY_BYTES);
   for (const risks of atRisk?.values() ?? []) bytes += MAP_BYTES + risks.size * RISK_BYTES;
   if (queue === undefined) return bytes;
   return bytes + 2 * cursors.size * ENTRY_BYTES + queue.free.folderCount * FOLDER_BYTES +

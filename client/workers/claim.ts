@@ -34,6 +34,8 @@ export interface ClaimedStream {
   readonly last_error?: string;
   /** How much retention has deleted since the last acknowledgement. */
   readonly lost_bytes?: number;
+  /** Whether a replay begins here, although the stream had earlier messages. */
+  readonly lacks_beginning?: boolean;
 }
 
 /** The body of a claim or webhook. */

@@ -124,7 +124,11 @@ export interface SnapshotHandling<S = unknown> {
   /**
    * Called if a snapshot has replaced events that the subscription hasn't processed, as with
    * `since: "beginning"`. Without this function, `onError` gets `events_lost`. If it throws, the
-   * stream waits until a later call succeeds: a snapshot never becomes a dead letter.
+   * stream waits until a later call succeeds: a snapshot never becomes a dead letter. It never comes
+   * again after a later event.
+   *
+   * With this function, `onError` also gets `events_lost` if a subscription from the beginning finds
+   * a stream whose first messages are deleted without a snapshot.
    */
   readonly onSnapshot?: ((state: S, stream: string) => unknown) | undefined;
 }

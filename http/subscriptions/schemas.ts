@@ -61,6 +61,9 @@ export const STREAMS = {
       lost_bytes: optional(
         integer("The size of events that were deleted before they were processed."),
       ),
+      lacks_beginning: optional(flag(
+        "A subscription from the beginning has found its first messages deleted, without a snapshot for them. Set until the first acknowledgement.",
+      )),
       last_error: optional(text("Why its next event has failed.")),
     }),
   )),

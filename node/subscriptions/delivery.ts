@@ -184,6 +184,7 @@ export function describeStream(bucket: string, stream: OfferedStream) {
     tail_offset: formatOffset(tail),
     has_pending: acked < tail,
     lost_bytes: lost,
+    ...(stream.lacksBeginning && { lacks_beginning: true }),
     ...(incarnation !== undefined && { incarnation, attempt }),
     ...(stream.lostLeases && { lost_leases: stream.lostLeases }),
     ...(retry && { retry }),

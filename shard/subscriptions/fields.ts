@@ -84,6 +84,7 @@ export const offeredStream: Field<OfferedStream> = record({
   error: optional(text),
   lostLeases: optional(uint),
   recovery: optional(text),
+  lacksBeginning: optional(flag),
 });
 
 /** A subscription's progress in one group. */

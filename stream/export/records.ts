@@ -251,6 +251,7 @@ export const RECORDS = {
           sinceMs: number,
           after: since(17, optional(text)),
           hasSnapshots: since(24, optional(flag)),
+          marksCuts: since(25, optional(flag)),
         }),
       ),
     ),
@@ -461,6 +462,10 @@ export const RECORDS = {
   termStarts: record(55, {
     rows: rows(256, { term: number, index: number, stampMs: number, previousMs: number }),
   }),
+
+  // Since command version 25.
+  /** Keys of the streams in which the preceding cursor set lacks the beginning. */
+  cutStreams: record(59, { rows: values(300, text) }),
 };
 
 type Records = typeof RECORDS;

@@ -140,6 +140,18 @@ function withPending(): Script {
   return script;
 }
 
+/** Returns a replay that has marked a cut stream, and whose backfill still runs. */
+function withCut(): Script {
+  const script = new Script();
+  script.run(`use ${SINCE.markingCuts}\nset demo open 2\nput demo/a body=a`);
+  const object = { number: 1, term: 4, length: 0 };
+  script.apply({ type: "publish", key: "demo/a", offset: 1, object, contentType: "", digest: "d" });
+  const replay = { pattern: "**", links: [], past: 0 };
+  script.apply({ type: "open_cursors", ...ALL, revision: 1, home: 3, ...replay });
+  script.run("post demo/a body=b");
+  return script;
+}
+
 /** Returns the states of `testdata/` and a few others, each also after a recovery. */
 async function fixedStates(): Promise<GroupState[]> {
   const states = [0, 1, 2, 3, 4, 5, 6, 7, 8].map((release) => {
@@ -148,7 +160,7 @@ async function fixedStates(): Promise<GroupState[]> {
     return state;
   });
   states.push(withFailures({ concurrency: 2, maxAttempts: 1, deadLetters: "work/k" }).state);
-  states.push(withPolicy().state, withPending().state);
+  states.push(withPolicy().state, withPending().state, withCut().state);
   return [...states, ...await Promise.all(states.map(recovered))];
 }
 

@@ -209,6 +209,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     links: inRecords("cursorSetLinks"),
     cursors: inRecords("cursors"),
     deleted: inRecords("deletedEvents"),
+    cut: inRecords("cutStreams"),
     held: inRecords("holds"),
     atRisk: inRecords("risks"),
     open: derived("the cursors before the tail of their stream"),

@@ -126,6 +126,7 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   risks: UNNEEDED,
   groupLosses: UNNEEDED,
   holds: SUBSCRIPTIONS,
+  cutStreams: UNNEEDED,
   transfer: UNNEEDED,
   tables: { labels: () => [LABELS.head] },
   deletedStreams: { labels: () => [LABELS.head] },

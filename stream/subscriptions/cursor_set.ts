@@ -7,8 +7,9 @@
 import type { Loss, ParallelSettings } from "../commands.ts";
 import { isDraft } from "../copies/drafts.ts";
 import { offsetAt } from "../gaps.ts";
+import type { OfferedStream } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
-import { compareUtf8 } from "../text.ts";
+import { compareUtf8, copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import { bucketOf } from "../write/buckets.ts";
 import type { Pattern } from "./pattern.ts";
@@ -53,6 +54,8 @@ export interface Backfill {
   readonly sinceMs: number;
   /** Whether it begins with each stream's snapshot. Since command version 24. */
   readonly hasSnapshots: boolean | undefined;
+  /** Whether it marks the streams that lack their beginning. Since command version 25. */
+  readonly marksCuts: boolean | undefined;
 }
 
 /**
@@ -103,6 +106,11 @@ export class CursorSet {
   held: Map<Stream, Hold> | undefined = undefined;
   /** Bytes of events that were deleted since the last acknowledgement, by stream. */
   deleted: Map<Stream, number> | undefined = undefined;
+  /**
+   * Streams that lacked their beginning when the backfill came, until their first acknowledgement.
+   * Keys let an emptied stream be parked while it waits for an event. Since command version 25.
+   */
+  cut: Set<StreamKey> | undefined = undefined;
   /**
    * Events that were deleted before any worker processed them. `atMs` is group time. Since command
    * version 14.
@@ -250,6 +258,33 @@ export function enqueue(cursorSet: CursorSet, queue: Queue, stream: Stream, curs
   if (isOpen) queue.add(stream);
 }
 
+/**
+ * Marks a stream whose first messages are deleted without a state in their place, if this is where
+ * a replay begins in it. Call this before the stream gets a cursor.
+ */
+export function markIfCut(cursorSet: CursorSet, stream: Stream): void {
+  if (!cursorSet.past?.marksCuts || earliestOf(stream) === 0 || isBeforeSnapshot(stream, 0)) return;
+  const hasBegun = cursorSet.cursors.has(stream) || cursorSet.held?.has(stream);
+  if (hasBegun || !awaitsBackfill(cursorSet, stream)) return;
+  (cursorSet.cut ??= new Set()).add(copyText(stream.key));
+}
+
+export function unmarkCut(cursorSet: CursorSet, key: StreamKey): void {
+  if (cursorSet.cut?.delete(key) && cursorSet.cut.size === 0) cursorSet.cut = undefined;
+}
+
+/** Returns what a worker at `position` is told about deleted events. */
+export function deletionsBefore(
+  { deleted, cut }: CursorSet,
+  stream: Stream,
+  position: number,
+): Pick<OfferedStream, "lost" | "lacksBeginning"> {
+  const lost = deleted?.get(stream);
+  // A snapshot that was published since then stands for the beginning, too.
+  const lacksBeginning = cut?.has(stream.key) && !isBeforeSnapshot(stream, position);
+  return lacksBeginning ? { lost, lacksBeginning } : { lost };
+}
+
 /** Advances a cursor to the position up to which a worker has processed the stream. */
 export function moveTo(
   cursorSet: CursorSet,
@@ -259,6 +294,7 @@ export function moveTo(
 ): void {
   cursor.position = position;
   cursorSet.deleted?.delete(stream);
+  unmarkCut(cursorSet, stream.key);
   // If the worker has finished all that it was offered, the remaining events were appended after
   // the offer. So the time of the offer is a lower bound for their append times.
   if (position >= cursor.offered) cursor.sinceMs = cursorSet.offeredMs;
@@ -307,6 +343,6 @@ export function offered(
     explicit: cursorSet.links.has(stream.key),
     acked: offsetAt(stream.gaps, cursor.position),
     tail: offsetAt(stream.gaps, stream.tail),
-    lost: cursorSet.deleted?.get(stream),
+    ...deletionsBefore(cursorSet, stream, cursor.position),
   };
 }

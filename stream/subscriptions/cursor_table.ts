@@ -31,6 +31,8 @@ import {
   type CursorSet,
   enqueue,
   isBeforeSnapshot,
+  markIfCut,
+  unmarkCut,
 } from "./cursor_set.ts";
 import { Queue } from "./queue.ts";
 import type { CursorSavepoint } from "./savepoint.ts";
@@ -176,6 +178,7 @@ export class CursorTable {
     // next append, which may never come.
     cursorSet.cursors.clear();
     cursorSet.deleted = undefined;
+    cursorSet.cut = undefined;
     cursorSet.held = undefined;
     cursorSet.atRisk = undefined;
     cursorSet.queue &&= new Queue(cursorSet.queue.settings);
@@ -280,6 +283,7 @@ export class CursorTable {
       const cursor = cursorSet.cursors.get(stream);
       if (cursor === undefined ? isQuiet : cursor.position < position) continue;
       const from = cursor === undefined ? beginningFor(cursorSet, stream) : undefined;
+      if (from !== undefined) markIfCut(cursorSet, stream);
       this.#open(cursorSet, stream, from ?? position, index, stampMs);
     }
   }
@@ -437,6 +441,7 @@ function dropHold(cursorSet: CursorSet, stream: Stream): boolean {
 export function dropCursor(cursorSet: CursorSet, stream: Stream): void {
   dropHold(cursorSet, stream);
   cursorSet.deleted?.delete(stream);
+  unmarkCut(cursorSet, stream.key);
   cursorSet.queue?.forget(stream);
   cursorSet.queue?.letters.forget(stream, Infinity);
   const cursor = cursorSet.cursors.get(stream);

@@ -55,6 +55,7 @@ export function* subscriptionItems(
     yield* recordsOf("discardedLetters", {}, cursorSet.queue?.letters.discarded ?? []);
     yield* recordsOf("risks", {}, risksOf(cursorSet));
     yield* recordsOf("holds", {}, holdsOf(cursorSet));
+    yield* recordsOf("cutStreams", {}, cursorSet.cut ?? []);
   }
   for (const [id, { revision, stampMs }] of cursorSets.gone()) {
     yield recordOf("closedCursorSet", { id, revision, stampMs });
@@ -159,6 +160,7 @@ type OfCursorSet =
   | "adoptedLetters"
   | "discardedLetters"
   | "risks"
+  | "cutStreams"
   | "holds"
   | "closedCursorSet";
 
@@ -228,6 +230,9 @@ export class SubscriptionReader {
         for (const { key, bytes } of rows) {
           if (cursorSet !== undefined) this.#deleted.push([cursorSet, key, bytes]);
         }
+      },
+      cutStreams({ rows }) {
+        for (const key of rows) if (cursorSet) (cursorSet.cut ??= new Set()).add(key);
       },
       retries: ({ rows }) => {
         for (const { key, ...retry } of rows) this.#retries.push([cursorSet?.queue, key, retry]);

@@ -16,7 +16,7 @@ import { inKeyOrder } from "../parking/scans.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { bucketOf } from "../write/buckets.ts";
-import { type Backfill, type CursorSet, prefixIn } from "./cursor_set.ts";
+import { type Backfill, type CursorSet, markIfCut, prefixIn } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
 
 /** Number of streams that one `backfill` command visits, if it goes by order of creation. */
@@ -43,9 +43,18 @@ export const PAST_TIME_MIN = 1;
 /** Starts a backfill: a scan of the streams that exist now, for messages from `sinceMs` on. */
 export function newPast({ index, commandVersion }: GroupData, sinceMs: number): Backfill {
   const after = commandVersion < SINCE.parking ? undefined : "/";
-  const past = { mark: 0, end: index, sinceMs, after, hasSnapshots: undefined };
+  const past = {
+    mark: 0,
+    end: index,
+    sinceMs,
+    after,
+    hasSnapshots: undefined,
+    marksCuts: undefined,
+  };
   if (commandVersion < SINCE.deliveringSnapshots || sinceMs > PAST_TIME_MIN) return past;
-  return { ...past, sinceMs: 0, hasSnapshots: sinceMs === PAST_BEGINNING || undefined };
+  const hasSnapshots = sinceMs === PAST_BEGINNING || undefined;
+  const marksCuts = commandVersion >= SINCE.markingCuts ? hasSnapshots : undefined;
+  return { ...past, sinceMs: 0, hasSnapshots, marksCuts };
 }
 
 /**
@@ -129,6 +138,7 @@ function walkByIndex(state: GroupData, cursorSet: CursorSet, past: Backfill): bo
 function openCursor(state: GroupData, cursorSet: CursorSet, found: Stream): void {
   const { cursorSets, streams, index, stampMs } = state, from = beginningFor(cursorSet, found);
   if (from === undefined || found.softDeleted || !cursorSets.of(found).includes(cursorSet)) return;
+  markIfCut(cursorSet, found);
   const stream = from < found.tail ? streams.load(found.key) : undefined;
   if (stream !== undefined) cursorSets.beginAt(cursorSet, stream, from, index, stampMs);
   dropIdleCursor(state, cursorSet, found);

@@ -13,7 +13,14 @@ import type { GroupData } from "../group_data.ts";
 import type { OfferedStream, Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
-import { type Cursor, type CursorSet, enqueue, isBeforeSnapshot, moveTo } from "./cursor_set.ts";
+import {
+  type Cursor,
+  type CursorSet,
+  deletionsBefore,
+  enqueue,
+  isBeforeSnapshot,
+  moveTo,
+} from "./cursor_set.ts";
 import { pauseMsOf, type Queue, type Retry, withJitter } from "./queue.ts";
 import { ackRetry, retryOf } from "./retries.ts";
 
@@ -93,17 +100,18 @@ function offeredOne(
   // Pass on the last error. If that failure didn't count as an attempt, `error` is the worker's
   // only sign that it should process events one at a time.
   const { error, expiries = 0 } = queue.troubles.get(stream) ?? {};
+  const position = cursorSet.cursors.get(stream)?.position ?? tail;
   return {
     ...(error && { error }),
     ...expiries > 0 && { lostLeases: expiries },
-    ...originsOf(stream, recoveries, cursorSet.cursors.get(stream)?.position ?? tail),
+    ...originsOf(stream, recoveries, position),
     key,
     explicit,
-    acked: offsetAt(gaps, cursorSet.cursors.get(stream)?.position ?? tail),
+    acked: offsetAt(gaps, position),
     tail: offsetAt(gaps, tail),
     incarnation,
     attempt: attemptOf(queue, stream),
-    lost: cursorSet.deleted?.get(stream),
+    ...deletionsBefore(cursorSet, stream, position),
   };
 }
 

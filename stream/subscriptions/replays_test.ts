@@ -1,13 +1,14 @@
 /** Subscriptions whose next work in a stream is its snapshot. */
 
 import assert from "node:assert/strict";
-import type { Command, StreamReturn } from "../commands.ts";
+import type { Command, CommandOf, StreamReturn } from "../commands.ts";
 import { cursorsOf } from "../copies/cursors.ts";
 import { draftKeyOf } from "../copies/drafts.ts";
 import type { CopiedCursor } from "../copies/manifest.ts";
-import { sliceOf } from "../hot/log.ts";
+import { newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import { stepOf } from "../testing/copy_steps_test.ts";
+import { canPark } from "../parking/residency.ts";
 import { pendingIn } from "./linked_streams.ts";
 import { PAST_BEGINNING, PAST_TIME_MIN } from "./past.ts";
 import { CursorSavepoint } from "./savepoint.ts";
@@ -15,6 +16,7 @@ import { CursorSavepoint } from "./savepoint.ts";
 const OWN = { id: "/bot", version: 1 };
 const KEY = "bank/kim";
 const TEXT = { contentType: "text/plain", closed: false };
+const RETENTION = { maxAgeSeconds: 3_600 };
 const QUEUE = { concurrency: 1, maxAttempts: 1, deadLetters: "dead/all" };
 
 /** A group whose events have a byte each. */
@@ -61,7 +63,19 @@ class Given {
     return this;
   }
 
-  subscribe(past?: number): this {
+  /** Creates the stream with some events, of which retention deletes the first four. */
+  createCut(events: number): this {
+    this.run({ type: "create", key: KEY, ...TEXT, retention: RETENTION });
+    this.append(events);
+    return this.cut(4);
+  }
+
+  cut(to: number): this {
+    this.run({ type: "trim", cuts: [{ key: KEY, incarnation: this.stream.incarnation, to }] });
+    return this;
+  }
+
+  subscribe(past?: number, more: Partial<CommandOf<"open_cursors">> = {}): this {
     const streams = { pattern: "bank/*", links: [] };
     this.run({
       type: "open_cursors",
@@ -71,6 +85,7 @@ class Given {
       ...streams,
       parallel: QUEUE,
       past,
+      ...more,
     });
     return this;
   }
@@ -105,7 +120,9 @@ class Given {
       end,
       acks: outcome.streams.map(({ key }) => ({ key, offset })),
     });
-    return outcome.streams.map(({ acked, tail }) => `${acked}..${tail}`).join();
+    return outcome.streams.map(({ acked, tail, lacksBeginning }) =>
+      `${lacksBeginning ? "cut " : ""}${acked}..${tail}`
+    ).join();
   }
 
   wait(ms: number): void {
@@ -219,4 +236,70 @@ Deno.test("a backup has a snapshot as undelivered if its acknowledgement came af
   using savepoint = new CursorSavepoint(given.state.cursorSets);
   given.work({ as: "done" }, 5);
   assert.equal(savepoint.cursorSets()[0]?.cursors.get(given.stream)?.position, 0);
+});
+
+for (const [kind, parallel] of Object.entries({ "a queue": QUEUE, "one worker": undefined })) {
+  Deno.test(`a replay for ${kind} marks a cut stream until an event is acknowledged`, () => {
+    const given = new Given(25).createCut(6).subscribe(PAST_BEGINNING, { parallel }).backfill();
+    assert.equal(given.work(), "cut 4..6");
+    assert.equal(given.work({ as: "done" }, 5), "cut 4..6");
+    assert.equal(given.work(), "5..6");
+    assert.deepEqual([given.cursorSet.loss, given.cursorSet.cut], [undefined, undefined]);
+  });
+}
+
+Deno.test("only a replay that begins in command version 25 marks cut streams", () => {
+  const old = new Given(24).createCut(5).subscribe(PAST_BEGINNING);
+  old.run({ type: "use_version", version: 25 });
+  assert.equal(old.backfill().work(), "4..5");
+  for (const past of [PAST_TIME_MIN, 500]) {
+    assert.equal(new Given(25).createCut(5).subscribe(past).backfill().work(), "4..5");
+  }
+});
+
+Deno.test("a replay marks a stream whose snapshot is empty, but none whose snapshot has a state", () => {
+  const found = [0, 3].map((length) =>
+    new Given(25).create(5, { length }).subscribe(PAST_BEGINNING).backfill().work()
+  );
+  assert.deepEqual(found, ["cut 4..5", "0..5"]);
+  const repaired = new Given(25).createCut(6).subscribe(PAST_BEGINNING).backfill().publish(5);
+  assert.equal(repaired.work(), "4..6");
+});
+
+Deno.test("the mark of an emptied stream causes no job, and waits for its next event", async () => {
+  const given = new Given(25).createCut(4).subscribe(PAST_BEGINNING).backfill();
+  const { state, cursorSet } = given;
+  assert.deepEqual([cursorSet.isOver, cursorSet.cursors.size, given.work()], [true, 0, ""]);
+  assert.ok(canPark(state, given.stream));
+  assert.ok(state.cursorSets.positionFootprint() > 0);
+  const options = { group: 0, formation: "f0000000", allocate: newSlab };
+  const imported = await GroupState.import([...state.export()], options);
+  assert.deepEqual(imported.cursorSets.get(OWN.id)?.cut, new Set([KEY]));
+  given.append(1);
+  assert.equal(given.work(), "cut 4..5");
+});
+
+Deno.test("an append ahead of the backfill gets the mark, and the backfill doesn't repeat it", () => {
+  const given = new Given(25).createCut(4).subscribe(PAST_BEGINNING);
+  given.append(1);
+  assert.equal(given.work({ as: "done" }, 5), "cut 4..5");
+  given.backfill().append(1);
+  assert.equal(given.work(), "5..6");
+});
+
+Deno.test("a cut of events that a replay has processed leaves no mark", () => {
+  const given = new Given(25);
+  given.run({ type: "create", key: KEY, ...TEXT, retention: RETENTION });
+  given.subscribe(PAST_BEGINNING).append(4);
+  assert.equal(given.work({ as: "done" }, 4), "0..4");
+  given.cut(4).backfill().append(1);
+  assert.equal(given.work(), "4..5");
+});
+
+Deno.test("a mark ends with its stream, and when the stream leaves the subscription", () => {
+  const marked = () => new Given(25).createCut(4).subscribe(PAST_BEGINNING).backfill();
+  const deleted = marked();
+  deleted.run({ type: "delete", key: KEY });
+  const left = marked().subscribe(undefined, { revision: 2, pattern: "other/*" });
+  assert.deepEqual([deleted.cursorSet.cut, left.cursorSet.cut], [undefined, undefined]);
 });

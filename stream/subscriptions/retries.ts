@@ -12,7 +12,7 @@ import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { type CursorSet, enqueue } from "./cursor_set.ts";
+import { type CursorSet, enqueue, markIfCut } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
 import { EXPIRIES_MORE, type Queue, type Retry } from "./queue.ts";
 
@@ -80,6 +80,7 @@ export function queueRetry(
   // Otherwise, the code below would put the cursor at the tail and skip those messages.
   const beginning = beginningFor(cursorSet, stream);
   if (beginning !== undefined && state.commandVersion >= SINCE.retriesDuringBackfill) {
+    markIfCut(cursorSet, stream);
     state.cursorSets.beginAt(cursorSet, stream, beginning, state.index, state.stampMs);
   }
   const cursor = cursorSet.cursors.get(stream) ??

@@ -11,7 +11,7 @@ import type { GroupData } from "../group_data.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { dropDefaultTtl } from "../write/bucket_policy.ts";
-import type { CursorSet } from "./cursor_set.ts";
+import { type CursorSet, unmarkCut } from "./cursor_set.ts";
 import { dropCursor } from "./cursor_table.ts";
 import type { Queue } from "./queue.ts";
 
@@ -40,6 +40,9 @@ export function dropStrays(state: GroupData, cursorSet: CursorSet): void {
   ];
   for (const table of tables) {
     for (const stream of table?.keys() ?? []) dropCursorIfStray(state, cursorSet, stream);
+  }
+  for (const key of cursorSet.cut ?? []) {
+    if (!cursorSet.links.has(key) && !cursorSet.matches(key)) unmarkCut(cursorSet, key);
   }
 }
 

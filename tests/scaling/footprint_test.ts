@@ -386,6 +386,25 @@ const KINDS: Record<string, Kind> = {
     },
     remove: (n) => [remove(n)],
   },
+  // A mark counts its own key, as for a parked stream. Here, it shares that with its stream.
+  "marks of cut streams": {
+    count: 6_000,
+    add(n, state) {
+      if (n !== 5_999) {
+        apply(state, create(n, { retention: { maxAgeSeconds: 60 } }));
+        const { key, incarnation, tail: to } = state.streams.get(keyOf(n)) ?? assert.fail();
+        return [{ type: "trim", cuts: [{ key, incarnation, to }] }];
+      }
+      // The last one adds the replays, which need 31 portions at most.
+      return Array.from({ length: 4 }, (_, i): Command[] => [
+        cursors(i, { pattern: "demo/*", past: 0 }),
+        ...Array.from({ length: 31 }, (_, mark): Command => (
+          { type: "backfill", id: `/${nameOf(i)}`, version: 1, mark }
+        )),
+      ]).flat();
+    },
+    remove: (n) => n < 5_999 ? [remove(n)] : [],
+  },
   "transfers": {
     count: 1_200,
     add: (n) => [{ type: "record_transfer", id: nameOf(n, 500), json: nameOf(n, 4_000) }],

@@ -102,8 +102,13 @@ class Job:
         return self._is_turn_over or is_cancelled or self._routine.is_stopping()
 
     async def _answer_all(self) -> None:
-        if self._has_skipped and not self._pending.last_error:
+        # Only a program with `on_snapshot` is known to build a state, which needs the beginning.
+        processor = self._routine.processor
+        builds_state = processor.is_per_event and processor.takes_snapshots
+        lacks_state = builds_state and self._pending.lacks_beginning
+        if lacks_state or (self._has_skipped and not self._pending.last_error):
             self._report_loss("retention")
+        is_after_snapshot = False
         while self._offset < self._pending.end and not self._is_over():
             problem = None
             try:
@@ -131,6 +136,10 @@ class Job:
             if problem:
                 end = page.slice(0, 1).offset
                 raise EventFailedError(self._input.name, problem, end, None)
+            if is_after_snapshot:
+                # If it came again, it would undo later events, which the program takes for done.
+                await self._lease.ack_finished()
+            is_after_snapshot = page.snapshot is not None
             job = self._cancellation
             await race(self._answer_page(page), job.has_happened.wait(), job.watch())
 

@@ -45,6 +45,8 @@ class Pending:
     """Why the last attempt has failed, even if it didn't count."""
     has_loss: bool
     """Whether retention has deleted events since the last acknowledgement."""
+    lacks_beginning: bool
+    """Whether a replay begins here, although the stream had earlier messages."""
 
     @property
     def has_failed(self) -> bool:
@@ -100,6 +102,7 @@ class Lease:
                 is_replay=stream.get("replay", False),
                 last_error=stream.get("last_error"),
                 has_loss=bool(stream.get("lost_bytes")),
+                lacks_beginning=stream.get("lacks_beginning", False),
             )
             for stream in body["streams"]
             if stream["has_pending"]

@@ -231,6 +231,8 @@ class AsyncSubscription:
             on_snapshot: Called with the state and the name of the stream if a snapshot has replaced
                 unprocessed events, as in a replay from the beginning. Without it, `events_lost` is
                 logged. If it raises, the stream waits for the next call, without a dead letter.
+                It never comes again after a later event. With it, `events_lost` is logged if such
+                a replay finds a stream whose first messages are deleted without a snapshot.
             stop: An `asyncio.Event` for graceful shutdown. Set it to stop taking new events, and
                 return when running handlers have ended.
             grace: How long running handlers can continue after `stop` before they are cancelled.

@@ -21,6 +21,7 @@ export const FOCUSED = {
   snapshots: ["snapshots", "deciding_workers", "lone_workers", "forks"],
   checkpoints: ["checkpoints", "snapshots", "forks", "replace", "lone_workers"],
   replays: ["replays", "snapshots", "forks"],
+  "replays of cut streams": ["replays", "limits", "forks"],
   audiences: ["audience", "tokens"],
 } as const;
 
