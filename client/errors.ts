@@ -15,7 +15,7 @@ export type ClientErrorCode =
   | "job_isolated"
   /** In a 412 of the durable `fetch`: a later step of a tool loop has the key of an earlier one. */
   | "key_reused"
-  /** Retention has deleted the next messages of a loop that has no `onGap`. */
+  /** Retention has deleted messages that `load()` needs, or the next ones of a loop without `onGap`. */
   | "messages_skipped"
   /**
    * A worker's output has the results of another subscription for the same events, or the stream for
@@ -26,6 +26,8 @@ export type ClientErrorCode =
   | "response_stopped"
   /** The stream starts with a snapshot, and `open()` has no `onSnapshot`. */
   | "snapshot_ignored"
+  /** The `accepts` of `load()` has rejected a snapshot, whose messages are deleted. */
+  | "snapshot_rejected"
   /**
    * The cluster was recovered from a backup. Messages after `offset` are lost, although this
    * program has read them or received an acknowledgement for them.

@@ -94,6 +94,7 @@ export type { Retention } from "./resources/retention.ts";
 export { backoffMs, isRetryable } from "./retry.ts";
 export type { Batch } from "./reading/batch.ts";
 export type { Misspelled } from "./encoding/offsets.ts";
+export type { Aggregate, LoadOptions, Reducer } from "./reading/load.ts";
 export type { LastOptions, Page } from "./reading/page.ts";
 export type { State } from "./reading/snapshots.ts";
 export type {

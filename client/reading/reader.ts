@@ -13,6 +13,7 @@ import {
   truncationError,
   UrsulaError,
 } from "../errors.ts";
+import type { OffsetMemory } from "../resources/offset_memory.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { type SharedReader, sharedReaderOf } from "../sharing/pools.ts";
 import type { Batch } from "./batch.ts";
@@ -100,14 +101,24 @@ export interface Reader<T = unknown, S = unknown> {
   batches(): AsyncGenerator<Batch<T, S>, void, void>;
 }
 
-/** Creates a {@linkcode Reader} without sending a request. */
-export function createReader<T, S>(stream: StreamRef, options: OpenOptions<S>): Reader<T, S> {
+/**
+ * Creates a {@linkcode Reader} without sending a request.
+ *
+ * @param memory gets the offsets that the program sees, so none of a loop over single messages
+ */
+export function createReader<T, S>(
+  stream: StreamRef,
+  options: OpenOptions<S>,
+  memory?: OffsetMemory,
+): Reader<T, S> {
   if (options.since && options.from) throw new TypeError("use either `from` or `since`");
   const { onSnapshot, onGap } = options;
   const batches = () =>
     readBatches<T, S>(new ReadSession(stream.connection, options), stream, options);
   return {
-    batches,
+    async *batches() {
+      for await (const batch of batches()) yield memory?.keep(batch) ?? batch;
+    },
     async *[Symbol.asyncIterator]() {
       for await (const { snapshot, messages, truncatedOffset, skipped } of batches()) {
         if (truncatedOffset) throw truncationError(truncatedOffset);

@@ -1,3 +1,4 @@
+import type { ServerErrorCode } from "../codes.ts";
 import {
   type Bytes,
   BYTES_TYPE,
@@ -11,6 +12,7 @@ import type { Misspelled } from "../encoding/offsets.ts";
 import { pathBelow } from "../encoding/path.ts";
 import { type Appended, ignoreErrors, UrsulaError } from "../errors.ts";
 import { StreamCursor } from "../reading/cursor.ts";
+import { type Aggregate, load, type LoadOptions, type Reducer } from "../reading/load.ts";
 import { type LastOptions, type Page, readLast } from "../reading/page.ts";
 import { createReader, type OpenOptions, type Reader } from "../reading/reader.ts";
 import { ReadSession } from "../reading/session.ts";
@@ -34,6 +36,7 @@ import {
 } from "../writing/scheduled.ts";
 import type { AppendOptions } from "../writing/transfer.ts";
 import { type Fold, foldOf } from "./fold.ts";
+import { OffsetMemory } from "./offset_memory.ts";
 import { type Retention, retentionHeaders } from "./retention.ts";
 import { type StreamRef, streamRef } from "./stream_ref.ts";
 import { type CreateOptions, headOf, type StreamInfo, streamInfoOf } from "./stream_settings.ts";
@@ -81,8 +84,9 @@ export interface StreamOptions {
 /** Options of `Stream.publishSnapshot()` and `Stream.saveCheckpoint()`. */
 export interface SnapshotOptions extends RequestOptions {
   /**
-   * The `incarnation` of the batch with this offset. It keeps a late state out of a stream that was
-   * deleted and recreated.
+   * The incarnation that the offset belongs to. If the stream has another one, the call throws. By
+   * default, an offset that this stream object has recently returned stays with its incarnation,
+   * and the call returns false for another one.
    */
   readonly incarnation?: string | undefined;
 }
@@ -109,6 +113,7 @@ export class Stream<T = unknown, S = unknown> {
   readonly json: StreamOptions["json"];
   readonly #ref: StreamRef;
   readonly #contentType: ContentType;
+  readonly #memory = new OffsetMemory();
   readonly #queue: () => WriteQueue;
 
   /**
@@ -123,9 +128,10 @@ export class Stream<T = unknown, S = unknown> {
     this.#ref = streamRef(connection.withRetryMs(retryMs), name, json);
     connections.set(this, this.#ref.connection);
     this.#contentType = new ContentType(this.#ref, contentType);
-    this.#queue = queueOfCaller(() =>
-      new WriteQueue({ ...this.#ref, isWhole, incarnation, acceptsToken }, this.#contentType)
-    );
+    this.#queue = queueOfCaller(() => {
+      const target = { ...this.#ref, isWhole, incarnation, acceptsToken, memory: this.#memory };
+      return new WriteQueue(target, this.#contentType);
+    });
   }
 
   /** The server and the token of this stream's client. */
@@ -163,7 +169,7 @@ export class Stream<T = unknown, S = unknown> {
   /** Returns information about the stream, or undefined if it doesn't exist. */
   async info({ signal }: RequestOptions = {}): Promise<StreamInfo | undefined> {
     const head = await headOf(this.#ref, { signal });
-    return head && streamInfoOf(head);
+    return head && this.#memory.keep(streamInfoOf(head));
   }
 
   /**
@@ -177,15 +183,36 @@ export class Stream<T = unknown, S = unknown> {
   /** Reads all messages, then waits for new ones. Sends no request before you iterate. */
   open(options?: OpenOptions<S>): Reader<T, S>;
   open(options: OpenOptions<S> = {}): unknown {
-    return createReader<T, S>(this.#ref, options);
+    return createReader<T, S>(this.#ref, options, this.#memory);
+  }
+
+  /**
+   * Returns the current state of an aggregate (event sourcing). It begins with the checkpoint, the
+   * snapshot or `initial`, and passes each later message to the reducer. It saves nothing.
+   *
+   * ```ts
+   * const { state, offset } = await account.load((balance, amount) => balance + amount, 0);
+   * if (state >= 40) await account.append(-40, { ifMatch: offset });
+   * ```
+   *
+   * @param initial the state of an empty stream. Plain data is copied, so the reducer may change it.
+   * @throws {UrsulaError} `messages_skipped` or `stream_truncated` if messages are missing
+   * @throws {UrsulaError} `snapshot_rejected` if `accepts` returns false for the snapshot
+   */
+  async load<A = S>(
+    reduce: Reducer<A, T>,
+    initial: A,
+    options: LoadOptions<A> = {},
+  ): Promise<Aggregate<A>> {
+    return this.#memory.keep(await load(this.#ref, reduce, initial, options));
   }
 
   /**
    * Returns the newest `count` messages. Message boundaries are preserved, even in a byte stream.
    * To read newer messages, open the stream `from` the page's `offset`.
    */
-  last(count: number, options: LastOptions = {}): Promise<Page<T>> {
-    return readLast<T>(this.#ref, count, options);
+  async last(count: number, options: LastOptions = {}): Promise<Page<T>> {
+    return this.#memory.keep(await readLast<T>(this.#ref, count, options));
   }
 
   /**
@@ -254,7 +281,9 @@ export class Stream<T = unknown, S = unknown> {
    * Appends many messages at once, and returns the result of each.
    *
    * With `ifMatch` or `seq`, the batch is atomic: one request stores all messages or none, exactly
-   * once. They must be JSON, and fit into the server's size limit together.
+   * once. They must be JSON, and fit into the server's size limit together. An empty batch stores
+   * nothing, and only checks `ifMatch`. After a lost response, a batch with only `seq` reads the
+   * stream to find its offsets. If that fails, each result is the end of the stream.
    *
    * Without a condition, this doesn't retry a request whose outcome is unknown. Such a request is
    * never stored after this object's next append or batch.
@@ -298,7 +327,7 @@ export class Stream<T = unknown, S = unknown> {
    *
    * @param offset the offset of the last {@linkcode Batch} in the state
    * @returns true once it is stored; false if somebody else has published a snapshot at this offset
-   * or later
+   * or later, or if the stream was recreated since this object returned the offset
    * @throws {UrsulaError} `incarnation_mismatch` if the stream doesn't have the given `incarnation`
    */
   publishSnapshot(state: S, offset: string, options: SnapshotOptions = {}): Promise<boolean> {
@@ -310,7 +339,8 @@ export class Stream<T = unknown, S = unknown> {
    * messages, and replaces a checkpoint at the same or an earlier offset.
    *
    * @param offset the offset of the last {@linkcode Batch} in the state
-   * @returns true once it is stored; false if the stream has a later checkpoint or snapshot
+   * @returns true once it is stored; false if the stream has a later checkpoint or snapshot, or was
+   * recreated since this object returned the offset
    * @throws {UrsulaError} `history_limited` if the stream has retention, or has lost messages to it
    * @throws {UrsulaError} `incarnation_mismatch` if the stream doesn't have the given `incarnation`
    */
@@ -338,13 +368,15 @@ export class Stream<T = unknown, S = unknown> {
     const isBytes = state instanceof Uint8Array;
     const request = this.#ref.connection.send(pathBelow(this.#ref.paths, resource, offset), {
       method: "PUT",
-      query: { incarnation },
+      query: { incarnation: incarnation ?? this.#memory.forState(offset) },
       headers: { [CONTENT_TYPE]: isBytes ? BYTES_TYPE : JSON_TYPE },
       body: isBytes ? new Uint8Array(state) : toJson(state, this.json),
       signal,
     });
-    // With these errors, another state was faster.
-    return await ignoreErrors(["snapshot_conflict", "offset_trimmed"], request) !== undefined;
+    // With these errors, another state was faster, or the offset is from an earlier incarnation.
+    const outdated: ServerErrorCode[] = ["snapshot_conflict", "offset_trimmed"];
+    if (!incarnation) outdated.push("incarnation_mismatch");
+    return await ignoreErrors(outdated, request) !== undefined;
   }
 
   /**
@@ -358,7 +390,7 @@ export class Stream<T = unknown, S = unknown> {
     const cursor = new StreamCursor(new ReadSession(connection, { signal }), paths.flat);
     const state = await readState(cursor, this.#ref, lenient) as State<S>;
     // The server doesn't refuse the state of a Yjs document, which providers need.
-    if (state.error === undefined || lenient) return state;
+    if (state.error === undefined || lenient) return this.#memory.keep(state);
     throw new UrsulaError("fold_failed", `the fold has stopped: ${state.error}`, { status: 409 });
   }
 }

@@ -28,8 +28,10 @@ import {
 import { unwrapTokenError } from "../token_errors.ts";
 import { tryToken } from "../sharing/by_token.ts";
 import type { Author } from "../transport/author.ts";
+import type { Reply } from "../transport/reply.ts";
 import { isOtherUser } from "../users.ts";
 import { BATCH_ITEMS_MAX, sendBatch } from "./batch.ts";
+import { checkEnd, type Conditions, conditionsOf } from "./conditions.ts";
 import { type ContentType, mayBeWrongType } from "./content_type.ts";
 import { authorOf, knownOf } from "./known.ts";
 import { Producer } from "./producer.ts";
@@ -72,7 +74,7 @@ interface QueuedAppend extends Queued {
   readonly kind: "append";
   /** The result of `copyIfMutable()`. */
   readonly message: unknown;
-  readonly options: DeliveryOptions;
+  readonly options: DeliveryOptions & Conditions;
   readonly calledMs: number;
   readonly resolve: (appended: Appended) => void;
 }
@@ -125,12 +127,10 @@ export class WriteQueue {
   }
 
   /** See `Stream.append()`. */
-  async append(
-    given: unknown,
-    { signal, ifMatch, seq, deliverAt, delayMs, key }: DeliveryOptions,
-  ): Promise<Appended> {
+  async append(given: unknown, delivery: DeliveryOptions): Promise<Appended> {
     const message = copyIfMutable(given);
-    const options = { ifMatch, seq, deliverAt, delayMs, key };
+    const { signal, deliverAt, delayMs, key } = delivery;
+    const options = { deliverAt, delayMs, key, ...conditionsOf(this.#target, delivery) };
     // The request for the content type must not precede this refusal.
     if (isScheduled(options)) pathBelow(this.#target.paths, "later");
     const inContext = this.#captureCaller(!isInMemory(message));
@@ -158,20 +158,24 @@ export class WriteQueue {
   }
 
   /** See `Stream.appendBatch()`. With the producer of `append()`, each fences the other. */
-  async appendBatch(
-    messages: readonly unknown[],
-    { signal, ifMatch, seq }: AppendOptions,
-  ): Promise<Appended[]> {
+  async appendBatch(messages: readonly unknown[], options: AppendOptions): Promise<Appended[]> {
     const copies = messages.map(copyIfMutable);
+    const { signal } = options, target = this.#target, producer = this.#producer;
+    const conditions = conditionsOf(target, options);
     return await this.run(signal, async (author) => {
+      if (copies.length === 0) {
+        return checkEnd(target, conditions, { signal, author }).then(() => []);
+      }
       const contentType = await this.#type.find({ signal, author });
-      const target = this.#target, producer = this.#producer;
       const common = { producer, contentType, signal, author };
-      if ((ifMatch ?? seq) === undefined) return sendBatch({ ...common, stream: target }, copies);
+      const { ifMatch, seq, incarnation = target.incarnation } = conditions;
+      if ((ifMatch ?? seq) === undefined) {
+        return sendBatch({ ...common, stream: { ...target, incarnation } }, copies);
+      }
       const bodies = copies.map((copy) => encode(copy, isJson(contentType), target.mode));
-      const transfer = new Transfer({ ...common, target, limits: this.#limits, ifMatch, seq });
+      const transfer = new Transfer({ ...common, ...conditions, target, limits: this.#limits });
       try {
-        return await transfer.sendAtomically(bodies);
+        return transfer.remember(await transfer.sendAtomically(bodies));
       } catch (error) {
         throw unwrapTokenError(error);
       } finally {
@@ -182,14 +186,15 @@ export class WriteQueue {
 
   /** See `Stream.close()`. */
   close(signal: AbortSignal | undefined): Promise<Appended> {
-    const { connection, paths, incarnation } = this.#target;
+    const { connection, paths, incarnation, memory } = this.#target;
     // Without a producer, because the stream may already be closed.
     const headers = { "stream-closed": true, "stream-incarnation": incarnation };
     const request = { method: "POST", headers, signal, collect: true, needsOffset: true };
-    return this.run(
-      signal,
-      (author) => connection.call(paths.flat, { ...request, author }, ({ offset }) => ({ offset })),
-    );
+    const parse = ({ offset, incarnation }: Reply): Appended => {
+      memory?.note(offset, incarnation);
+      return { offset };
+    };
+    return this.run(signal, (author) => connection.call(paths.flat, { ...request, author }, parse));
   }
 
   /** Runs an action after the earlier writes, and before later ones. */
@@ -365,12 +370,16 @@ export class WriteQueue {
       isSource: hasSource && isSource(message),
       ifMatch: options.ifMatch,
       seq: options.seq,
+      incarnation: options.incarnation,
+      isRemembered: options.isRemembered,
       signal: stop?.signal,
     });
     try {
-      if (isScheduled(options)) return [await schedule(transfer, bodies[0], options)];
-      if (hasSource && stop) return [await sendSource(transfer, message, stop)];
-      return await transfer.sendMessages(bodies);
+      if (isScheduled(options)) {
+        return transfer.remember([await schedule(transfer, bodies[0], options)]);
+      }
+      if (hasSource && stop) return transfer.remember([await sendSource(transfer, message, stop)]);
+      return transfer.remember(await transfer.sendMessages(bodies));
     } catch (error) {
       return [{ error: transfer.offset ? withMaybeApplied(error, true) : error }];
     } finally {
@@ -386,7 +395,8 @@ export class WriteQueue {
 }
 
 function canCombine({ options }: QueuedAppend, body: Body, forJson: boolean): boolean {
-  const hasOwnHeaders = (options.ifMatch ?? options.seq) !== undefined || isScheduled(options);
+  const { ifMatch, seq, incarnation } = options;
+  const hasOwnHeaders = (ifMatch ?? seq ?? incarnation) !== undefined || isScheduled(options);
   // In a JSON stream, bytes are a whole body that nobody has checked.
   return !hasOwnHeaders && forJson === (typeof body === "string");
 }

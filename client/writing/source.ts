@@ -58,7 +58,9 @@ export async function sendSource(
   if (transfer.offset) return { offset: transfer.offset };
   // The source was empty.
   const head = { method: "HEAD", signal: stop.signal, author, collect: true };
-  return { offset: (await target.connection.send(target.paths.flat, head)).offset };
+  const { offset, incarnation } = await target.connection.send(target.paths.flat, head);
+  target.memory?.note(offset, incarnation);
+  return { offset };
 }
 
 /**

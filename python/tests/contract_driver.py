@@ -37,6 +37,7 @@ from ursula import (
 type Json = dict[str, Any]
 
 FEATURES = [
+    "aggregates",
     "bulk deletes",
     "forks",
     "listings",
@@ -51,6 +52,7 @@ if MODE != "threads":
 Client: Any = AsyncUrsula if IS_ASYNC else Ursula
 Cache: Any = AsyncCachedToken if IS_ASYNC else CachedToken
 writing = threading.Lock()
+INITIAL: Json = {"version": 1, "seen": []}
 
 
 @dataclass
@@ -237,12 +239,19 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
         case "append":
             return await done(
                 stream.append(
-                    command["message"], if_match=command.get("ifMatch"), seq=command.get("seq")
+                    command["message"],
+                    if_match=command.get("ifMatch"),
+                    seq=command.get("seq"),
+                    incarnation=command.get("incarnation"),
                 )
             )
         case "appendAtomically":
             messages = command["messages"]
-            return await done(stream.append_batch(messages, if_match=command["ifMatch"]))
+            return await done(
+                stream.append_batch(
+                    messages, if_match=command["ifMatch"], incarnation=command.get("incarnation")
+                )
+            )
         case "storeNumber":
             value = {"order": {"total": [1, float(command["number"])]}}
             if "offset" in command:
@@ -258,6 +267,11 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
             await loop(stream, {**command, "onGap": True}, call)
         case "read":
             await read(stream, command, call)
+        case "load":
+            loading = stream.load(add_seen, INITIAL, accepts=lambda state: state["version"] == 1)
+            return asdict(await done(loading))
+        case "end":
+            return (await done(stream.info() if command["of"] == "info" else stream.last(1))).offset
         case "last":
             return (await done(stream.last(command["count"]))).messages
         case "state":
@@ -275,7 +289,14 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
         case "pendingSnapshot":
             return (await done(stream.info())).pending_snapshot_offset
         case "schedule":
-            await done(stream.schedule(command["message"], timedelta(hours=1), key=command["key"]))
+            await done(
+                stream.schedule(
+                    command["message"],
+                    timedelta(hours=1),
+                    key=command["key"],
+                    if_match=command.get("ifMatch"),
+                )
+            )
         case "waiting":
             return [one.key for one in await collect(stream.waiting())]
         case "unschedule":
@@ -283,6 +304,11 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
         case unknown:
             raise NotImplementedError(unknown)
     return None
+
+
+def add_seen(state: Json, message: object) -> Json:
+    state["seen"].append(message)
+    return state
 
 
 async def loop(stream: AsyncStream[Any], settings: Json, call: Call) -> None:

@@ -86,6 +86,31 @@ async def test_a_snapshot_replaces_messages(ursula: AsyncUrsula, bucket: str) ->
         await stream.publish_snapshot({}, offsets[4], incarnation="other")
 
 
+def test_a_reducer_can_use_the_client(plain: Ursula, bucket: str) -> None:
+    stream, rates = plain.stream(f"{bucket}/a"), plain.stream(f"{bucket}/rates")
+    stream.create(messages=[1, 2])
+    rates.create(messages=[10])
+    assert stream.load(lambda total, one: total + one * rates.last(1).messages[0], 0).state == 30
+
+
+def test_a_load_takes_null_for_a_state(plain: Ursula, bucket: str) -> None:
+    stream = plain.stream(f"{bucket}/a")
+    stream.create()
+    stream.publish_snapshot(None, stream.append("deleted"))
+    assert stream.load(lambda _, one: one, "initial").state is None
+
+
+def test_a_stream_object_forgets_old_offsets(plain: Ursula, bucket: str) -> None:
+    stream = plain.stream(f"{bucket}/a")
+    stream.create()
+    first = stream.append(1)
+    stream.append_batch([1] * 300)
+    recent = stream.last(299).offsets[-1]
+    stream.delete()
+    stream.create(messages=[2] * 301)
+    assert [stream.save_checkpoint(1, offset) for offset in (first, recent)] == [True, False]
+
+
 def test_a_checkpoint_keeps_the_messages(plain: Ursula, bucket: str) -> None:
     stream = plain.stream(f"{bucket}/a/b")
     stream.create()

@@ -6,6 +6,8 @@
 
 /** What not every client, or not every runtime, can do. */
 export type Feature =
+  /** `load()`, and stream objects that remember the incarnations of their offsets. */
+  | "aggregates"
   | "append batch"
   | "bulk deletes"
   /** The commands `cancel`, `resume` and `stop`, which act on another call. */
@@ -178,15 +180,17 @@ export type Command =
   /** Changes one limit. */
   | { op: "retain"; maxAgeSeconds?: Limit; maxBytes?: Limit } & Target
   /** Returns the offset after the message. */
-  | { op: "append"; message: unknown; ifMatch?: string; seq?: string } & Target
+  | { op: "append"; message: unknown; ifMatch?: string; seq?: string; incarnation?: string }
+    & Target
   /** Appends `{ order: { total: [1, number] } }`. With `offset`, publishes it as a snapshot. */
   | { op: "storeNumber"; number: string; offset?: string } & Target
   /** Appends a source that yields a message every few milliseconds. With `fails`, it then throws. */
   | { op: "appendSource"; messages: readonly unknown[]; fails?: boolean } & Target
   /** Returns the offset after each message. */
-  | { op: "appendBatch"; messages: readonly unknown[] } & Target
+  | { op: "appendBatch"; messages: readonly unknown[]; seq?: string } & Target
   /** Appends a conditional batch. Returns the offset after its last message. */
-  | { op: "appendAtomically"; messages: readonly unknown[]; ifMatch: string } & Target
+  | { op: "appendAtomically"; messages: readonly unknown[]; ifMatch: string; incarnation?: string }
+    & Target
   | { op: "read" } & Target & ReadSettings
   /**
    * Reads single messages to the end of the stream, or of those that `pattern` matches, and emits
@@ -202,6 +206,13 @@ export type Command =
     jsonText?: boolean;
     positions?: Record<string, { offset: string }>;
   }
+  /**
+   * Returns the `state`, `offset` and `incarnation` of an aggregate. Each load has the same initial
+   * object, `{ version: 1, seen: [] }`, and adds each message to `seen`. It only accepts version 1.
+   */
+  | { op: "load" } & Target
+  /** Returns the offset of the stream's information, or of its last message. */
+  | { op: "end"; of: "info" | "last" } & Target
   /** Returns the messages. */
   | { op: "last"; count: number } & Target
   /** Returns the state of the fold. */
@@ -221,7 +232,7 @@ export type Command =
   /** Returns the offset of the pending snapshot in the stream's information, or null. */
   | { op: "pendingSnapshot" } & Target
   /** Schedules a message for an hour later. */
-  | { op: "schedule"; message: unknown; key: string } & Target
+  | { op: "schedule"; message: unknown; key: string; ifMatch?: string } & Target
   /** Returns the keys of the scheduled messages. */
   | { op: "waiting" } & Target
   /** Returns whether a scheduled message had this key. */

@@ -95,6 +95,11 @@ export class Server {
     await this.#send("PUT", path, { "content-type": JSON_TYPE }, JSON.stringify(value));
   }
 
+  /** Deletes the messages before an offset with a snapshot that has no state. */
+  async publishEmpty(stream: string, offset: string): Promise<void> {
+    await this.#send("PUT", `${stream}/snapshot/${offset}`, { "content-type": JSON_TYPE });
+  }
+
   /** Has retention remove all messages of a stream. Later ones are kept. */
   async expire(stream: string): Promise<void> {
     await this.#send("PATCH", stream, { "stream-max-age": "1" });

@@ -20,6 +20,8 @@ const post = (
   -d '${JSON.stringify(message)}'`;
 const close = (path: string) =>
   `curl -f -X POST http://127.0.0.1:5437/${path} -H 'Stream-Closed: true'`;
+const recreate = (path: string, messages: object[]) =>
+  `curl -f -X DELETE http://127.0.0.1:5437/${path}\n${post(path, messages)} -X PUT`;
 const example = (commands: readonly string[], prints?: string) =>
   `\n\`\`\`sh\n${commands.join("\n")}\n\`\`\`\n${prints ? `\`\`\`text\n${prints}\n\`\`\`\n` : ""}`;
 
@@ -37,6 +39,19 @@ const TOTAL = example([
   "timeout 20 ./total && echo exited",
 ], "7\ntotal 12\ntotal 7\ntotal 12\ntotal 7\ntotal 12\nexited");
 
+/** While the program is stopped, a stream with the same offsets replaces its own. */
+const RECREATED = example([
+  recreate("shop/sales", [{ amount: 1 }]),
+  "./total > again.log & AGAIN=$!",
+  "grep -m 1 'total 1$' <(tail -F again.log)",
+  // The first message ends its long-poll, so that its next request finds the new stream.
+  "kill -STOP $AGAIN",
+  post("shop/sales", { amount: 1 }),
+  recreate("shop/sales", [{ amount: 9 }, { amount: 9 }, { amount: 9 }]),
+  "kill -CONT $AGAIN",
+  "grep -m 1 'total 27' <(tail -F again.log)",
+], "total 1\ntotal 27");
+
 /** A signature with the right form, time and key. */
 const FORGED = example([
   `KID=$(curl -s $STREAMS/__ds/jwks.json | sed 's/.*"kid":"\\([^"]*\\)".*/\\1/')`,
@@ -53,10 +68,12 @@ const WORKER = example([
   post("v1/stream/orders", { item: "cups" }),
   close("v1/stream/orders"),
   "timeout 20 .venv/bin/python worker.py && echo exited",
-], "packing milk\npacking cups\nexited");
+  recreate("v1/stream/orders", [{ item: "tea" }, { item: "milk" }, { item: "cups" }, { item: 1 }]),
+  "timeout 20 .venv/bin/python worker.py 2> error.log || grep -om 1 412 error.log | head -n 1",
+], "packing milk\npacking cups\nexited\n412");
 
 const RECIPES = [
-  { heading: "Go", skipped: missing("Go 1.23"), more: FORGED + TOTAL },
+  { heading: "Go", skipped: missing("Go 1.23"), more: FORGED + TOTAL + RECREATED },
   {
     heading: "The official Python client",
     skipped: missing("Python 3.15 with venv"),

@@ -25,6 +25,7 @@ from ._errors import (
 from ._events import AsyncEvent, AsyncEvents
 from ._later import Scheduled, Waiting
 from ._listing import Deletion, ListedStream
+from ._load import Aggregate
 from ._reader import Batch, Page, Snapshot
 from ._stream import AsyncStream, StreamInfo
 from ._subscription import AsyncSubscription, SubscriptionInfo
@@ -33,6 +34,7 @@ from ._webhook import AsyncWake
 from ._writer import AsyncWriter
 
 __all__ = [
+    "Aggregate",
     "AsyncBucket",
     "AsyncCachedToken",
     "AsyncEvent",

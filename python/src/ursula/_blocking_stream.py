@@ -7,9 +7,10 @@ from typing import Any, Unpack
 
 from ._bridge import Wrapper, blocking, enter, iterate, wait_for
 from ._caller import Caller
-from ._content import JSON_TYPE, Message
+from ._content import Message
 from ._iterators import ReadIterator
 from ._later import Scheduled, Waiting
+from ._load import Aggregate
 from ._reader import Batch, Page
 from ._scheduler import find_scheduler
 from ._stream import AsyncStream, ReadOptions, StreamSettings
@@ -106,19 +107,32 @@ class Stream[T](Wrapper[AsyncStream[T]]):
             self._inner.create(messages=first, fork_of=fork_of, fork_offset=fork_offset, **settings)
         )
 
-    def append(self, message: T, *, if_match: str | None = None, seq: str | None = None) -> str:
+    def append(
+        self,
+        message: T,
+        *,
+        if_match: str | None = None,
+        incarnation: str | None = None,
+        seq: str | None = None,
+    ) -> str:
         """Stores a message exactly once, and returns the offset after it. See `AsyncStream`."""
+        kept = _encoded(message, self.by_alias)
         return wait_for(
-            self._inner.append(_encoded(message, self.by_alias), if_match=if_match, seq=seq)
+            self._inner.append(kept, if_match=if_match, incarnation=incarnation, seq=seq)
         )
 
     def append_batch(
-        self, messages: Iterable[T], *, if_match: str | None = None, seq: str | None = None
+        self,
+        messages: Iterable[T],
+        *,
+        if_match: str | None = None,
+        incarnation: str | None = None,
+        seq: str | None = None,
     ) -> str:
         """Stores all JSON messages in a row, or none of them. See `AsyncStream`."""
         # Generators and serializers can block, so they run before the scheduler's lock is taken.
-        batch = self._inner._joined(messages)
-        return wait_for(self._inner._append(batch, JSON_TYPE, if_match, seq))
+        batch = self._inner._batch_of(messages)
+        return wait_for(self._inner._append_batch(batch, if_match, incarnation, seq))
 
     def extend(self, source: Iterable[T]) -> str:
         """Appends the messages of a source as they come. See `AsyncStream`."""
@@ -139,12 +153,18 @@ class Stream[T](Wrapper[AsyncStream[T]]):
         *,
         key: str | None = None,
         if_match: str | None = None,
+        incarnation: str | None = None,
         seq: str | None = None,
     ) -> Scheduled:
         """Schedules a message for delivery at a time or after a delay. See `AsyncStream`."""
         return wait_for(
             self._inner.schedule(
-                _encoded(message, self.by_alias), when, key=key, if_match=if_match, seq=seq
+                _encoded(message, self.by_alias),
+                when,
+                key=key,
+                if_match=if_match,
+                incarnation=incarnation,
+                seq=seq,
             )
         )
 
@@ -170,6 +190,17 @@ class Stream[T](Wrapper[AsyncStream[T]]):
         caller = Caller()
         options["on_wait"] = caller.bind(options.get("on_wait"))
         return ReadIterator(self._inner._batch_buffer(options), caller)
+
+    def load[S](
+        self,
+        reducer: Callable[[S, T], S],
+        initial: S,
+        *,
+        accepts: Callable[[Any], object] | None = None,
+    ) -> Aggregate[S]:
+        """Returns the current state of an aggregate (event sourcing). See `AsyncStream`."""
+        caller = Caller()
+        return caller.run(self._inner._load(reducer, initial, accepts, caller.call))
 
     def last(
         self,

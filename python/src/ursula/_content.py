@@ -117,11 +117,9 @@ class Message:
         return value if isinstance(value, Message) else Message(value, by_alias)
 
     @staticmethod
-    def joined(values: Iterable[object], by_alias: bool | None) -> Message:
+    def joined(messages: Iterable[Message]) -> Message:
         """Returns several JSON messages as one, which no producer splits between requests."""
-        bodies = [Message.of(value, by_alias).encode(JSON_TYPE) for value in values]
-        if not bodies:
-            raise ValueError("a batch needs at least one message")
+        bodies = [message.encode(JSON_TYPE) for message in messages]
         batch = Message(None, None)
         batch._json = b",".join(bodies)
         batch.size = len(batch._json)

@@ -303,7 +303,7 @@ class Producer:
             body = json_array(bodies)
         elif len(bodies) > 1:
             path, body = self._paths.batch, b"".join(len(one).to_bytes(4) + one for one in bodies)
-        headers = {"content-type": content_type, **first.headers, **_pin(first.series)}
+        headers = {"content-type": content_type, **_pin(first.series), **first.headers}
         if first.series:
             first.series.last_size = len(body)
         response = await self._post(path, headers, body, first)

@@ -36,6 +36,8 @@ class Snapshot:
     incarnation: str | None
     error: str | None = None
     """In the last good state of a fold: why it can't process the next message."""
+    _is_empty: bool = field(default=False, repr=False, compare=False)
+    """Such a snapshot only deletes messages. Its `state` can look like JSON's null."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -298,6 +300,7 @@ class Reader[T]:
             offset=offset,
             incarnation=self._incarnation,
             error=response.headers.get("stream-fold-error"),
+            _is_empty=not response.content,
         )
 
     def _batch_of(self, snapshot: Snapshot) -> Batch[T]:

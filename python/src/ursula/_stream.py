@@ -20,12 +20,14 @@ from ._content import (
     to_time,
     whole_seconds,
 )
-from ._errors import GONE, UrsulaError, altered, closed, ignoring
+from ._errors import GONE, OffsetMismatchError, UrsulaError, altered, closed, ignoring
 from ._http import Response
 from ._iterators import AsyncReadIterator, ReadBuffer
 from ._later import Scheduled, Waiting, headers_for, scheduled_in, waiting_in
+from ._load import Aggregate, Load, Run
+from ._offset_memory import OFFSETS_MAX, OffsetMemory
 from ._paths import Paths
-from ._producer import Append, Producer, Producers, Series
+from ._producer import Append, Producer, Producers, Series, Stored
 from ._reader import Batch, Page, Reader, Snapshot, check_complete
 from ._responses import json_of, offset_of
 from ._retention import MaxAge, MaxBytes, retention_headers
@@ -100,6 +102,7 @@ class AsyncStream[T]:
         self._connection = connection
         self._producers = producers
         self._paths = Paths.of(name)
+        self._memory = OffsetMemory()
         self.content_type = content_type
         self.by_alias = by_alias
 
@@ -151,7 +154,9 @@ class AsyncStream[T]:
     async def info(self) -> StreamInfo | None:
         """Describes the stream, or returns None if it doesn't exist."""
         with ignoring("stream_not_found", "stream_gone"):
-            return _info_in(await self._connection.send("HEAD", self._paths.flat))
+            info = _info_in(await self._connection.send("HEAD", self._paths.flat))
+            self._memory.note(info.offset, info.incarnation)
+            return info
         return None
 
     async def retain(self, *, max_age: MaxAge = None, max_bytes: MaxBytes = None) -> None:
@@ -164,7 +169,12 @@ class AsyncStream[T]:
         await self._connection.send("PATCH", self._paths.flat, headers=headers)
 
     async def append(
-        self, message: T, *, if_match: str | None = None, seq: str | None = None
+        self,
+        message: T,
+        *,
+        if_match: str | None = None,
+        incarnation: str | None = None,
+        seq: str | None = None,
     ) -> str:
         """Stores a message exactly once, and returns the offset after it.
 
@@ -172,7 +182,11 @@ class AsyncStream[T]:
         idempotent producer, so the server deduplicates its retries.
 
         Args:
-            if_match: Only append if the stream ends at this offset (optimistic concurrency).
+            if_match: Only append if the stream ends at this offset (optimistic concurrency). It
+                also fails if this stream object has recently returned the offset, and the stream
+                was recreated or redacted since.
+            incarnation: Only append to this incarnation, or raise `StreamReplacedError`. Pass it
+                with an `if_match` that comes from another stream object or process.
             seq: Only append if this string sorts after the previous `seq` of the stream.
 
         Raises:
@@ -181,21 +195,27 @@ class AsyncStream[T]:
                 a cancellation. It is never stored after your next one.
         """
         kept = Message.of(message, self.by_alias)
-        return await self._append(kept, self.content_type, if_match, seq)
+        return await self._append(kept, self.content_type, if_match, incarnation, seq)
 
     async def append_batch(
-        self, messages: Iterable[T], *, if_match: str | None = None, seq: str | None = None
+        self,
+        messages: Iterable[T],
+        *,
+        if_match: str | None = None,
+        incarnation: str | None = None,
+        seq: str | None = None,
     ) -> str:
         """Like `append()`, for several JSON messages: all are stored in a row, or none is.
 
-        They are one request, so together they must fit the server's limit for a body.
+        They are one request, so together they must fit the server's limit for a body. An empty
+        batch stores nothing: it only checks `if_match`, and returns the end of the stream.
 
         Raises:
             TypeError: The messages are bytes, or the stream was opened with another content type.
-            ValueError: There are no messages.
+            ValueError: There are neither messages nor a condition.
             UrsulaError: `content_type_mismatch` if the stream isn't JSON.
         """
-        return await self._append(self._joined(messages), JSON_TYPE, if_match, seq)
+        return await self._append_batch(self._batch_of(messages), if_match, incarnation, seq)
 
     async def extend(self, source: AsyncIterable[T] | Iterable[T]) -> str:
         """Appends the messages of a source as they come, and returns the offset after them.
@@ -230,6 +250,7 @@ class AsyncStream[T]:
         *,
         key: str | None = None,
         if_match: str | None = None,
+        incarnation: str | None = None,
         seq: str | None = None,
     ) -> Scheduled:
         """Schedules a message for exactly-once delivery at a time or after a delay.
@@ -237,13 +258,14 @@ class AsyncStream[T]:
         Args:
             key: Replaces the scheduled message with this key. Up to 256 printable ASCII characters.
             if_match: As for `append()`. It is checked now, not when the message appears.
+            incarnation: As for `append()`.
             seq: As for `append()`, and also checked now.
         """
-        headers = {**headers_for(when, key), "if-match": if_match, "stream-seq": seq}
+        headers = {**headers_for(when, key), "stream-seq": seq}
         # Other servers refuse this path. At that of the stream, they would ignore the time.
         path = self._paths.below("later")
         append = Append(Message.of(message, self.by_alias), self.content_type, headers, path)
-        return scheduled_in((await self._producer().store(append)).response)
+        return scheduled_in((await self._store(append, if_match, incarnation)).response)
 
     async def cancel(self, key: str | None = None, *, id: str | None = None) -> bool:
         """Cancels a scheduled message. Returns False if it is unknown or already delivered."""
@@ -273,7 +295,7 @@ class AsyncStream[T]:
 
         Its readers end, and its writers are stopped. It may already be closed.
         """
-        return (await self._producer().store(Append(None))).offset
+        return (await self._store(Append(None), None, None)).offset
 
     async def delete(self) -> bool:
         """Deletes the stream. Returns False if it was already gone, also after a retry.
@@ -321,6 +343,32 @@ class AsyncStream[T]:
         """Like `read()`, but yields batches, each with the offset to resume from."""
         return AsyncReadIterator(self._batch_buffer(options))
 
+    async def load[S](
+        self,
+        reducer: Callable[[S, T], S],
+        initial: S,
+        *,
+        accepts: Callable[[Any], object] | None = None,
+    ) -> Aggregate[S]:
+        """Returns the current state of an aggregate (event sourcing), and saves nothing.
+
+        It begins with the checkpoint, the snapshot or `initial`, and passes each later message to
+        the reducer. A stored state is parsed JSON or bytes, whatever type it was saved from.
+
+        Args:
+            reducer: A plain function that returns the state after a message.
+            initial: The state of an empty stream. It is copied, so the reducer may change it.
+            accepts: Whether the reducer can continue from a stored state, for example because that
+                has the current version. Without a checkpoint that it accepts, the load begins at
+                the snapshot or the first message.
+
+        Raises:
+            StreamTruncatedError: A recovery has lost messages that are in the state.
+            UrsulaError: `messages_skipped` if messages are missing, and `snapshot_rejected` if
+                `accepts` rejects the snapshot.
+        """
+        return await self._load(reducer, initial, accepts, lambda function: function())
+
     async def last(
         self,
         count: int,
@@ -335,7 +383,10 @@ class AsyncStream[T]:
             incarnation: The incarnation of the other page, to detect if the stream was replaced.
             max_bytes: Return fewer messages above this size, by default 4 MiB, but at least one.
         """
-        return await self._reader({"incarnation": incarnation}).last(count, before, max_bytes)
+        page = await self._reader({"incarnation": incarnation}).last(count, before, max_bytes)
+        for offset in (*page.offsets[-OFFSETS_MAX:], page.start, page.offset):
+            self._memory.note(offset, page.incarnation)
+        return page
 
     async def publish_snapshot(
         self, state: object, offset: str, *, incarnation: str | None = None
@@ -343,11 +394,12 @@ class AsyncStream[T]:
         """Permanently replaces all messages before an offset with a state: JSON or bytes.
 
         Returns True once it is stored. Readers get it when subscriptions have processed those
-        messages. Returns False if there is another snapshot at this offset or later.
+        messages. Returns False if there is another snapshot at this offset or later, or if the
+        stream was recreated since this object returned the offset.
 
         Args:
-            incarnation: The incarnation of the batch with this offset, to detect if the stream was
-                replaced.
+            incarnation: The incarnation that the offset belongs to, if it comes from another stream
+                object or process. For another one, this raises `StreamReplacedError`.
         """
         return await self._put_state("snapshot", state, offset, incarnation)
 
@@ -356,7 +408,8 @@ class AsyncStream[T]:
     ) -> bool:
         """Caches the state at an offset, JSON or bytes, for readers with `start="checkpoint"`.
 
-        The stream keeps its messages. Returns False if it has a later checkpoint or snapshot.
+        The stream keeps its messages. Returns False if it has a later checkpoint or snapshot, or
+        was recreated since this object returned the offset.
 
         Args:
             incarnation: As for `publish_snapshot()`.
@@ -404,23 +457,78 @@ class AsyncStream[T]:
         Args:
             lenient: If the fold has failed, return its last good state, not `fold_failed`.
         """
-        return await self._reader({}).state(lenient=lenient)
+        state = await self._reader({}).state(lenient=lenient)
+        self._memory.note(state.offset, state.incarnation)
+        return state
+
+    async def _load[S](
+        self,
+        reducer: Callable[[S, T], S],
+        initial: S,
+        accepts: Callable[[Any], object] | None,
+        run: Run,
+    ) -> Aggregate[S]:
+        loaded = await Load(
+            name=self.name,
+            connection=self._connection,
+            paths=self._paths,
+            reducer=reducer,
+            initial=initial,
+            accepts=accepts,
+            run=run,
+        ).result()
+        self._memory.note(loaded.offset, loaded.incarnation)
+        return loaded
 
     def _kept(self, messages: Iterable[T]) -> list[Message]:
         check_source(messages)
         return [Message.of(message, self.by_alias) for message in messages]
 
-    def _joined(self, messages: Iterable[T]) -> Message:
+    def _batch_of(self, messages: Iterable[T]) -> Message | None:
+        """Returns None if there are no messages."""
         if not is_json(self.content_type or JSON_TYPE):
             raise TypeError("only JSON messages can be stored all or nothing: use extend()")
-        return Message.joined(self._kept(messages), self.by_alias)
+        kept = self._kept(messages)
+        return Message.joined(kept) if kept else None
+
+    async def _append_batch(
+        self, batch: Message | None, if_match: str | None, incarnation: str | None, seq: str | None
+    ) -> str:
+        if batch:
+            return await self._append(batch, JSON_TYPE, if_match, incarnation, seq)
+        if if_match is None and seq is None:
+            raise ValueError("a batch without a condition needs at least one message")
+        with self._memory.appending(if_match, incarnation) as expected:
+            # Unlike a HEAD, this gets the code of an error.
+            query = {"offset": "now", "incarnation": expected}
+            response = await self._connection.send("GET", self._paths.flat, query=query)
+            end, found = offset_of(response), response.headers.get("stream-incarnation")
+            if if_match is not None and int(if_match.strip('"')) != int(end):
+                problem = f"the stream ends at {end}"
+                raise OffsetMismatchError(
+                    "offset_mismatch", problem, status=412, offset=end, incarnation=found
+                )
+        return self._memory.note(end, found)
 
     async def _append(
-        self, message: Message, content_type: str | None, if_match: str | None, seq: str | None
+        self,
+        message: Message,
+        content_type: str | None,
+        if_match: str | None,
+        incarnation: str | None,
+        seq: str | None,
     ) -> str:
-        conditions = {"if-match": if_match, "stream-seq": seq}
-        headers = {name: value for name, value in conditions.items() if value is not None}
-        return (await self._producer().store(Append(message, content_type, headers))).offset
+        append = Append(message, content_type, {} if seq is None else {"stream-seq": seq})
+        return (await self._store(append, if_match, incarnation)).offset
+
+    async def _store(self, append: Append, if_match: str | None, incarnation: str | None) -> Stored:
+        with self._memory.appending(if_match, incarnation) as expected:
+            conditions = {"if-match": if_match, "stream-incarnation": expected}
+            given = {name: value for name, value in conditions.items() if value is not None}
+            append.headers = {**append.headers, **given}
+            stored = await self._producer().store(append)
+        self._memory.note(stored.offset, stored.response.headers.get("stream-incarnation"))
+        return stored
 
     async def _put_state(
         self, resource: str, state: object, offset: str, incarnation: str | None
@@ -429,11 +537,13 @@ class AsyncStream[T]:
             raise TypeError(f"a {resource} needs the offset of its last batch, as a string")
         is_bytes = isinstance(state, bytes | bytearray | memoryview)
         content_type = BYTES_TYPE if is_bytes else JSON_TYPE
-        with ignoring("snapshot_conflict", "offset_trimmed"):
+        expected = incarnation or self._memory.for_state(offset)
+        outdated = () if incarnation else ("incarnation_mismatch",)
+        with ignoring("snapshot_conflict", "offset_trimmed", *outdated):
             await self._connection.send(
                 "PUT",
                 self._paths.below(resource, offset),
-                headers={"content-type": content_type, "stream-incarnation": incarnation},
+                headers={"content-type": content_type, "stream-incarnation": expected},
                 body=Message(state, self.by_alias).encode(content_type),
             )
             return True
@@ -473,6 +583,7 @@ class AsyncStream[T]:
 
     def _batch_buffer(self, options: ReadOptions) -> ReadBuffer[Batch[T]]:
         async def whole(batch: Batch[T]) -> list[Batch[T]]:
+            self._memory.note(batch.offset, batch.incarnation)
             return [batch]
 
         return ReadBuffer(self._reader(options), whole, options.get("timeout"))
@@ -516,7 +627,7 @@ class AsyncStream[T]:
             series.error = closed()
         offset = headers.get("stream-next-offset", "-1")
         writer: AsyncWriter[T] = AsyncWriter(
-            self._producer, content_type, series, offset, self.by_alias
+            self._producer, content_type, series, offset, self.by_alias, self._memory
         )
         return running(writer, self._connection, self._paths)
 

@@ -17,6 +17,7 @@ from ._errors import (
     closed,
     unwrap_token_error,
 )
+from ._offset_memory import OffsetMemory
 from ._paths import Paths
 from ._producer import Append, Producer, Series, Stored
 from ._tasks import cancel_all, sleep, spawn, wait_any
@@ -45,8 +46,10 @@ class AsyncWriter[T]:
         series: Series,
         offset: str,
         by_alias: bool | None,
+        memory: OffsetMemory,
     ) -> None:
-        self.offset = offset
+        self.offset = memory.note(offset, series.incarnation)
+        self._memory = memory
         self._producer = producer
         self._content_type = content_type
         self._series = series
@@ -141,7 +144,7 @@ class AsyncWriter[T]:
         if isinstance(error := result.exception(), Exception):
             self._fail(error)
         else:
-            self.offset = result.result().offset
+            self.offset = self._memory.note(result.result().offset, self._series.incarnation)
             self._has_stored = True
 
     def _fail(self, error: Exception) -> None:

@@ -28,6 +28,7 @@ import { runJobCommand } from "./typescript_jobs.ts";
 
 /** The features outside of Cloudflare Workers. */
 export const FEATURES: readonly Feature[] = [
+  "aggregates",
   "append batch",
   "bulk deletes",
   "call control",
@@ -44,6 +45,7 @@ export const FEATURES: readonly Feature[] = [
   "workers",
 ];
 const HOUR_MS = 3_600_000;
+const INITIAL = { version: 1, seen: [] as unknown[] };
 
 /** A command that is running. */
 interface Running {
@@ -222,8 +224,8 @@ async function runOnStream(
     case "retain":
       return await stream.retain({ ...command, signal });
     case "append": {
-      const { message, ifMatch, seq } = command;
-      return (await stream.append(message, { ifMatch, seq, signal })).offset;
+      const { message, ifMatch, seq, incarnation } = command;
+      return (await stream.append(message, { ifMatch, seq, incarnation, signal })).offset;
     }
     case "storeNumber": {
       const value = { order: { total: [1, Number(command.number)] } }, { offset } = command;
@@ -232,10 +234,12 @@ async function runOnStream(
     case "appendSource":
       return void await stream.append(sourceOf(command.messages, command.fails), { signal });
     case "appendBatch":
-      return (await stream.appendBatch(command.messages, { signal })).map(({ offset }) => offset);
+      return (await stream.appendBatch(command.messages, { seq: command.seq, signal })).map((
+        { offset },
+      ) => offset);
     case "appendAtomically": {
-      const { messages, ifMatch } = command;
-      return (await stream.appendBatch(messages, { ifMatch, signal })).at(-1)?.offset;
+      const { messages, ifMatch, incarnation } = command;
+      return (await stream.appendBatch(messages, { ifMatch, incarnation, signal })).at(-1)?.offset;
     }
     case "read": {
       const { from, live, maxBytes, snapshots } = command;
@@ -243,6 +247,13 @@ async function runOnStream(
       const reader = stream.open({ from, live, maxBytes, onSnapshot, ...waitOptions(call) });
       return emitBatches(reader.batches(), call, command);
     }
+    case "load":
+      return stream.load((state, message) => (state.seen.push(message), state), INITIAL, {
+        accepts: ({ version }) => version === 1,
+        signal,
+      });
+    case "end":
+      return (await (command.of === "info" ? stream.info({ signal }) : stream.last(1)))?.offset;
     case "last":
       return (await stream.last(command.count, { signal })).messages.map(toPlain);
     case "state":
@@ -263,8 +274,8 @@ async function runOnStream(
     case "pendingSnapshot":
       return (await stream.info({ signal }))?.pendingSnapshotOffset;
     case "schedule": {
-      const { message, key } = command;
-      return void await stream.append(message, { delayMs: HOUR_MS, key, signal });
+      const { message, key, ifMatch } = command;
+      return void await stream.append(message, { delayMs: HOUR_MS, key, ifMatch, signal });
     }
     case "waiting": {
       const keys = [];

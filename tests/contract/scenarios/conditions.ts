@@ -50,6 +50,31 @@ export const CONDITIONS: Scenario[] = [
     },
   })),
   {
+    name: "an empty conditional batch only checks its condition",
+    needs: ["aggregates"],
+    async run({ client, server, stream }) {
+      const [stale = "", ifMatch = ""] = await server.create(stream, ["first", "rival"]);
+      const batch = { op: "appendAtomically", stream, messages: [] } as const;
+      await client.start({ ...batch, ifMatch: stale }).fails(MISMATCH);
+      await client.run({ ...batch, ifMatch });
+      assert.deepEqual(await server.messages(stream), ["first", "rival"]);
+    },
+  },
+  ...forEach({ "": [], " and a rival's messages": ["rival", "b"] }, (what, rivals) => ({
+    name: `after a lost response${what}, a batch with a seq has the offset of each message`,
+    needs: ["append batch"],
+    async run({ client, network, server, stream }) {
+      await server.create(stream, ["a"]);
+      const race = afterApplying(async (request, forward) => {
+        for (const rival of rivals) await server.append(stream, rival);
+        return dropRequest(request, forward);
+      });
+      network.inject(writes, race, 1);
+      const ends = await client.run({ op: "appendBatch", stream, messages: ["a", "b"], seq: "1" });
+      assert.deepEqual((ends as string[]).map(Number), [8, 12]);
+    },
+  })),
+  {
     name: "a conditional batch above the size limit isn't split",
     async run({ client, network, server, stream }) {
       const [ifMatch = ""] = await server.create(stream, ["first"]);

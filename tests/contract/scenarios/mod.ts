@@ -5,6 +5,7 @@
  */
 
 import type { Scenario } from "../scenario.ts";
+import { AGGREGATES } from "./aggregates.ts";
 import { ANSWERS } from "./answers.ts";
 import { ARGUMENTS } from "./arguments.ts";
 import { BUCKETS } from "./buckets.ts";
@@ -24,6 +25,7 @@ import { MALFORMED_EVENTS } from "./malformed_events.ts";
 import { MESSAGES } from "./messages.ts";
 import { MULTI_WRITES } from "./multi_writes.ts";
 import { NAMES } from "./names.ts";
+import { ORIGINS } from "./origins.ts";
 import { OUTAGES } from "./outages.ts";
 import { OUTPUTS } from "./outputs.ts";
 import { READS } from "./reads.ts";
@@ -57,6 +59,8 @@ const GROUPS = {
   gaps: GAPS,
   snapshots: SNAPSHOTS,
   checkpoints: CHECKPOINTS,
+  aggregates: AGGREGATES,
+  origins: ORIGINS,
   conditions: CONDITIONS,
   reads: READS,
   callers: CALLERS,
