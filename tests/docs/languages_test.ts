@@ -20,8 +20,13 @@ const post = (
   -d '${JSON.stringify(message)}'`;
 const close = (path: string) =>
   `curl -f -X POST http://127.0.0.1:5437/${path} -H 'Stream-Closed: true'`;
+/** A program that still runs may create the stream first, so its messages come in a POST. */
 const recreate = (path: string, messages: object[]) =>
-  `curl -f -X DELETE http://127.0.0.1:5437/${path}\n${post(path, messages)} -X PUT`;
+  [
+    `curl -f -X DELETE http://127.0.0.1:5437/${path}`,
+    `curl -f -X PUT http://127.0.0.1:5437/${path} -H 'Content-Type: application/json'`,
+    post(path, messages),
+  ].join("\n");
 const example = (commands: readonly string[], prints?: string) =>
   `\n\`\`\`sh\n${commands.join("\n")}\n\`\`\`\n${prints ? `\`\`\`text\n${prints}\n\`\`\`\n` : ""}`;
 
