@@ -27,7 +27,10 @@ Deno.test("load() leaves the initial state as it is, at any depth", async () => 
 
 Deno.test("load() passes an instance of a class to the reducer unchanged", async () => {
   class Balance {
-    constructor(readonly cents: number) {}
+    readonly cents: number;
+    constructor(cents: number) {
+      this.cents = cents;
+    }
     plus(amount: number): Balance {
       return new Balance(this.cents + amount);
     }
