@@ -117,11 +117,9 @@ class Message:
         return value if isinstance(value, Message) else Message(value, by_alias)
 
     @staticmethod
-    def joined(values: Iterable[object], by_alias: bool | None) -> Message:
+    def joined(messages: Iterable[Message]) -> Message:
         """Returns several JSON messages as one, which no producer splits between requests."""
-        bodies = [Message.of(value, by_alias).encode(JSON_TYPE) for value in values]
-        if not bodies:
-            raise ValueError("a batch needs at least one message")
+        bodies = [message.encode(JSON_TYPE) for message in messages]
         batch = Message(None, None)
         batch._json = b",".join(bodies)
         batch.size = len(batch._json)
@@ -140,6 +138,16 @@ class Message:
 def json_array(bodies: list[bytes]) -> bytes:
     """The server makes each element a message, so that a list stays one."""
     return b"[" + b",".join(bodies) + b"]"
+
+
+def first_body(messages: list[Message], content_type: str) -> bytes:
+    """Returns the body of a request that creates a stream with these messages."""
+    bodies = [message.encode(content_type) for message in messages]
+    if is_json(content_type):
+        return json_array(bodies)
+    if len(bodies) > 1:
+        raise TypeError("several first messages must be JSON: join the bytes")
+    return bodies[0]
 
 
 def to_seconds(duration: timedelta) -> float:

@@ -5,6 +5,7 @@
  */
 
 import type { Scenario } from "../scenario.ts";
+import { AGGREGATES } from "./aggregates.ts";
 import { ANSWERS } from "./answers.ts";
 import { ARGUMENTS } from "./arguments.ts";
 import { BUCKETS } from "./buckets.ts";
@@ -14,6 +15,7 @@ import { CHECKPOINTS } from "./checkpoints.ts";
 import { CONDITIONS } from "./conditions.ts";
 import { CRASHES } from "./crashes.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
+import { FIRST_MESSAGES } from "./first_messages.ts";
 import { FOLDS } from "./folds.ts";
 import { GAPS } from "./gaps.ts";
 import { LINEAGE } from "./lineage.ts";
@@ -23,6 +25,7 @@ import { MALFORMED_EVENTS } from "./malformed_events.ts";
 import { MESSAGES } from "./messages.ts";
 import { MULTI_WRITES } from "./multi_writes.ts";
 import { NAMES } from "./names.ts";
+import { ORIGINS } from "./origins.ts";
 import { OUTAGES } from "./outages.ts";
 import { OUTPUTS } from "./outputs.ts";
 import { READS } from "./reads.ts";
@@ -56,6 +59,8 @@ const GROUPS = {
   gaps: GAPS,
   snapshots: SNAPSHOTS,
   checkpoints: CHECKPOINTS,
+  aggregates: AGGREGATES,
+  origins: ORIGINS,
   conditions: CONDITIONS,
   reads: READS,
   callers: CALLERS,
@@ -66,6 +71,7 @@ const GROUPS = {
   "recreated streams": RECREATED,
   arguments: ARGUMENTS,
   messages: MESSAGES,
+  "first messages": FIRST_MESSAGES,
   buckets: BUCKETS,
   folds: FOLDS,
 };
