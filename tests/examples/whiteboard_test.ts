@@ -1,11 +1,13 @@
 /// <reference lib="dom" />
 import assert from "node:assert/strict";
-import type { Page } from "playwright-core";
+import type { Page, Request } from "playwright-core";
 import { type Stream, Ursula } from "../../client/mod.ts";
 import { type Edit, type Stroke, VERSION } from "../../docs/examples/whiteboard/board.ts";
 import { browserTest } from "../console/browser.ts";
 import { eventually } from "../eventually.ts";
 import { App, refuseWrites } from "./app.ts";
+
+type Point = { x: number; y: number };
 
 const streamOf = (app: App): Stream<Edit> => new Ursula(app.url).stream("boards/welcome");
 const storedIn = (app: App): Promise<Edit[]> =>
@@ -20,6 +22,10 @@ const shows = (page: Page, count: number, selector = "#ink .stroke"): Promise<un
 const inkOf = (page: Page): Promise<string> => page.locator("#ink").innerHTML();
 const strokes = (count: number): Stroke[] =>
   Array.from({ length: count }, (_, n) => ({ id: `${n}`, color: "red", points: [n, 0, n, 9] }));
+/** A pen's signal also has points, but within its `stroke`. */
+const isAppend = (request: Request): boolean =>
+  /^(?!.*"stroke").*"points"/s.test(request.postData() ?? "");
+const PHONE = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile: true };
 
 async function begin(page: Page, y: number): Promise<void> {
   await page.mouse.move(300, y);
@@ -77,15 +83,14 @@ browserTest("two people draw together, and lose nothing when the server is kille
   await shows(anna, 0, ".cursor");
 });
 
-browserTest("an offline stroke survives a reload, and is stored once", async () => {
+browserTest("an offline stroke survives a reload, and counts once", async () => {
   await using app = await App.start("whiteboard");
   const anna = await app.open();
   await says(anna, "Saved");
   await draw(anna, 200);
   await says(anna, "Saved");
   await anna.context().route(/boards|__ursula/, (route) => route.abort());
-  const { offset } = await streamOf(app).info() ?? assert.fail();
-  const sending = anna.waitForRequest((request) => request.headers()["if-match"] === offset);
+  const sending = anna.waitForRequest(isAppend);
   await draw(anna, 100);
   const held = await sending;
   // Routes don't stop the requests of a page that is being unloaded.
@@ -105,8 +110,129 @@ browserTest("an offline stroke survives a reload, and is stored once", async () 
   const init = { method: "POST", headers: held.headers(), body: held.postData() };
   const response = await fetch(held.url(), init);
   await response.body?.cancel();
-  assert.equal(response.status, 412);
-  assert.equal((await storedIn(app)).length, 3);
+  assert.ok(response.ok);
+  await draw(otherTab, 250);
+  for (const page of [anna, otherTab]) await shows(page, 4).then(() => says(page, "Saved"));
+  assert.equal(new Set((await storedIn(app)).map(({ id }) => id)).size, 4);
+  await anna.getByLabel("History").fill("3");
+  await says(anna, "Edit 3 of 4");
+  await shows(anna, 3);
+});
+
+browserTest("a slow link saves its strokes while a fast one keeps drawing", async () => {
+  await using app = await App.start("whiteboard");
+  const slow = await app.open(), fast = await app.open();
+  for (const page of [slow, fast]) await says(page, "Saved");
+  // However fast this machine is, another stroke overtakes each append of the slow page.
+  let overtaken = Promise.resolve(), count = 0;
+  await slow.route("**/*", async (route) => {
+    if (isAppend(route.request())) {
+      await (overtaken = overtaken.then(() => draw(fast, 100 + 10 * count++)));
+      await says(fast, "Saved");
+    }
+    await route.continue();
+  });
+  await slow.getByLabel("Color").fill("#ff0000");
+  for (const y of [400, 450]) await draw(slow, y);
+  await says(slow, "Saved");
+  await slow.unrouteAll({ behavior: "wait" });
+  for (const page of [slow, fast]) await shows(page, count + 2).then(() => says(page, "Saved"));
+  assert.equal(await inkOf(slow), await inkOf(fast));
+  const stored = await storedIn(app) as Stroke[];
+  assert.equal(stored.filter(({ color }) => color === "#ff0000").length, 2);
+});
+
+browserTest("a board skips repeated edits and other messages, also in its history", async () => {
+  await using app = await App.start("whiteboard");
+  const stream = new Ursula(app.url).stream("boards/welcome");
+  const [first, second, third] = strokes(3);
+  const others = [
+    null,
+    7,
+    "text",
+    {},
+    { id: "a" },
+    { id: "b", color: "red", points: 5 },
+    { id: "c", erases: "0" },
+    { id: "d", color: "red", points: ["x", null] },
+  ];
+  await stream.appendBatch([first, { id: "clear", erases: ["0"] }, first, ...others, second]);
+  // What release 0.13.0 saved for such a board.
+  const entries = [["0", first], ["clear", null], [null, null], ["1", second]];
+  const { offset } = await stream.append(second);
+  await stream.saveCheckpoint({ version: 1, entries }, offset);
+  const anna = await app.open();
+  await says(anna, "Saved");
+  await shows(anna, 1);
+  for (const pen of [null, { id: "x", stroke: 1 }]) await stream.signals("pens").send(pen);
+  await stream.appendBatch([...others, third]);
+  await shows(anna, 2);
+  for (const [edits, visible] of [[1, 1], [2, 0], [3, 1]] as const) {
+    await anna.getByLabel("History").fill(`${edits}`);
+    await says(anna, `Edit ${edits} of 4`);
+    await shows(anna, visible);
+  }
+});
+
+browserTest("the slider says when it can't load, and Clear is off in the past", async () => {
+  await using app = await App.start("whiteboard");
+  await streamOf(app).appendBatch(strokes(5));
+  const anna = await app.open();
+  const slider = anna.getByLabel("History"), clear = anna.getByRole("button", { name: "Clear" });
+  await says(anna, "Saved");
+  await anna.route(/bootstrap/, (route) => route.fulfill({ status: 403 }));
+  await slider.fill("1");
+  await says(anna, "Can't load the history");
+  await anna.unrouteAll();
+  await slider.fill("2");
+  await says(anna, "Edit 2 of 5");
+  assert.ok(await clear.isDisabled());
+  await slider.fill("5");
+  await says(anna, "Saved");
+  assert.ok(await clear.isEnabled());
+
+  await app.kill();
+  await slider.fill("3");
+  await says(anna, "Can't load the history");
+  assert.ok(await clear.isDisabled());
+  await app.startAgain();
+  await says(anna, "Edit 3 of 5");
+  await shows(anna, 3);
+});
+
+browserTest("the board fills a phone, and a lifted finger leaves no cursor", async () => {
+  await using app = await App.start("whiteboard");
+  await streamOf(app).append({ id: "corners", color: "red", points: [0, 0, 1600, 1000] });
+  const phone = await app.open("/", PHONE), desktop = await app.open();
+  const boxOf = async (page: Page, selector: string) =>
+    await page.locator(selector).boundingBox() ?? assert.fail(`${selector} is hidden`);
+  for (const page of [phone, desktop]) await says(page, "Saved");
+  assert.ok((await boxOf(phone, "[type=range]")).width > 250);
+  const { x, y, width, height } = await boxOf(phone, "svg");
+  assert.ok(width > 290 && height > 450 && x + width <= 320 && y + height <= 568);
+
+  const screen = await phone.context().newCDPSession(phone);
+  const touch = (type: "touchStart" | "touchMove" | "touchEnd", ...touchPoints: Point[]) =>
+    screen.send("Input.dispatchTouchEvent", { type, touchPoints });
+  const corner = { x: x + width - 20, y: y + height - 20 };
+  await touch("touchStart", { x: corner.x - 50, y: corner.y - 50 });
+  await touch("touchMove", corner);
+  await shows(desktop, 1, ".cursor");
+  await touch("touchEnd");
+  await shows(desktop, 0, ".cursor");
+
+  for (const page of [phone, desktop]) {
+    await shows(page, 2);
+    const isInside = await page.locator("svg").evaluate((svg) => {
+      const board = svg.getBoundingClientRect();
+      const ink = svg.firstElementChild?.getBoundingClientRect();
+      return ink && ink.right <= board.right + 3 && ink.bottom <= board.bottom + 3;
+    });
+    assert.ok(isInside, "each device shows all strokes");
+  }
+  const drawn = await boxOf(phone, "#ink > :last-child");
+  const miss = Math.hypot(drawn.x + drawn.width - corner.x, drawn.y + drawn.height - corner.y);
+  assert.ok(miss < 15, "the stroke ends under the finger");
 });
 
 browserTest(
