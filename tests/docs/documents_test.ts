@@ -78,5 +78,35 @@ console.log(other.getText("title").toString());`;
   return check(codeWith("LoroDoc") + again, "Agenda\nAgenda\nAgenda of Monday");
 });
 
+Deno.test("the Loro recipe saves no checkpoint while an update waits for an earlier one", () => {
+  // Each batch has one update. The second author's update depends on one that comes last.
+  const late = `
+const first = new LoroDoc(), second = new LoroDoc(), third = new LoroDoc(), sent = [];
+function write(author, word) {
+  const from = author.oplogVersion();
+  author.getText("title").push(word);
+  author.commit();
+  sent.push(author.export({ mode: "update", from }).toBase64());
+}
+for (const word of ["one ", "two "]) write(first, word);
+second.import(first.export({ mode: "update" }));
+write(second, "three ");
+write(third, "other ");
+for (const at of [2, 0, 3]) await updates.append(sent[at]);
+const doc =`;
+  const catchUp = "if (batch.messages.includes(sent[3])) await updates.append(sent[1]);";
+  const recipe = codeWith("LoroDoc").replace("const doc =", late)
+    .replace('from: "checkpoint"', "$&, maxBytes: 1")
+    .replace("  if (batch.skipped", `  ${catchUp}\n$&`);
+  const load = `
+await updates.append(sent[1]);
+await updates.close();
+const other = new LoroDoc();
+const reader = updates.open({ from: "checkpoint", onSnapshot: (state) => other.import(state) });
+for await (const text of reader) other.import(Uint8Array.fromBase64(text));
+console.log(other.getText("title").toString().match(/one|two|three|other|Agenda/g).sort().join());`;
+  return check(recipe + load, "…\nAgenda,one,other,three,two");
+});
+
 Deno.test("the guide's projection begins with an account's snapshot", () =>
   check(codeWith("projection").replace("saveCheckpoint", "publishSnapshot"), "9 9"));
