@@ -89,11 +89,15 @@ function showTable({ header, rows }: Tokens.Table, dir?: "auto"): ReactNode {
 function showLink({ raw, href, text, title, tokens, autolink }: Tokens.Link): ReactNode {
   // Without its brackets, `[1]` would join the word before it.
   const label = raw === `[${text}]` ? raw : showAll(tokens);
+  // The brackets belong to an address such as `Kim <kim@example.com>`.
+  const hasBrackets = raw.startsWith("<") && href.startsWith("mailto:");
   return (
     <>
+      {hasBrackets && "<"}
       <a href={autolink ? href : decode(href)} target="_blank" rel="noreferrer">
         {text.trim() ? label : href}
       </a>
+      {hasBrackets && ">"}
       {aside(title)}
     </>
   );
@@ -105,8 +109,9 @@ function aside(text: string | null | undefined): string {
 
 /** Replaces entities, such as `&amp;`. */
 function decode(text: string): string {
-  return text.replace(
-    /&#?\w+;/g,
-    (entity) => new DOMParser().parseFromString(`<p>${entity}`, "text/html").body.textContent,
-  );
+  return text.replace(/&#?\w+;/g, (entity) => {
+    const decoded = new DOMParser().parseFromString(`<p>${entity}`, "text/html").body.textContent;
+    // HTML would also replace the `&para` of `&params;`.
+    return /.;$/.test(decoded) ? entity : decoded;
+  });
 }

@@ -1,8 +1,10 @@
 import { Lexer, type Token, Tokenizer, type Tokens } from "marked";
+import { hideLiterals, showLiterals } from "./literals.ts";
 
 /** Parses Markdown. What would otherwise be hidden or dropped stays plain text. */
 export function tokensOf(text: string): Token[] {
-  return Lexer.lex(text, { gfm: true, tokenizer: new AnswerTokenizer() });
+  const options = { gfm: true, tokenizer: new AnswerTokenizer() };
+  return showLiterals(Lexer.lex(hideLiterals(text), options));
 }
 
 /** Any other address would replace the chat, or run a script. */
@@ -21,17 +23,33 @@ class AnswerTokenizer extends Tokenizer {
     return def && isExternal(def.href) && !this.lexer.tokens.links[def.tag] ? def : undefined;
   }
 
-  /** `2*3*4` is arithmetic. */
   override emStrong(source: string, masked: string, before = "") {
-    return /^\*([\w(]|\*\d)/.test(source) && /[\w)*]/.test(before)
-      ? undefined
-      : super.emStrong(source, masked, before);
+    const token = super.emStrong(source, masked, before);
+    return token &&
+        isEmphasis(before, token.raw, source.slice(token.raw.length, token.raw.length + 2))
+      ? token
+      : undefined;
   }
 
   /** `5~10` is a range. */
   override del(source: string, masked: string, before = ""): Tokens.Del | undefined {
     return source.startsWith("~~") ? super.del(source, masked, before) : undefined;
   }
+}
+
+/** Whether two marks are meant as a pair. `raw` goes from the first mark to the second one. */
+function isEmphasis(before: string, raw: string, after: string): boolean {
+  const isDouble = raw[0] === raw[1], rest = raw.slice(isDouble ? 2 : 1);
+  // Within a word, only the likes of un**real**ly are emphasis, and x**y + a**b or t.*, u.* aren't.
+  if (/[\p{sc=Latin}\p{sc=Greek}\p{sc=Cyrillic}\d.*)\]}\uFDD0]/u.test(before)) {
+    return isDouble && /^\p{L}+\*\*$/u.test(rest);
+  }
+  // src/**.js and lib/**.ts, or /_next_/
+  if (before === "/" && /^(?:_|\*+[.,;)])/.test(raw)) return false;
+  // **/dist/**, or "**/a", "**/b"
+  if (isDouble) return !/^\/.*[/"',(!]\*\*$|^[,;)\]}]/s.test(rest);
+  // *.log and log*, (_, a) and (b, _), or _config_.yml
+  return !/^(?!\.\.)[./_,;:=@)\]}-]/.test(rest) && !/^\.\w/.test(after);
 }
 
 /** Whether a row has more cells than the header. The table has dropped those. */
