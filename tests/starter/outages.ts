@@ -14,6 +14,14 @@ function cutOff(page: Page): Promise<unknown> {
   return page.route("**/api/chat", (route) => route.abort());
 }
 
+/** Any earlier, a renewal of the token could replace the page before the user's click. */
+function expireAtNextChange({ device, page }: Visit): Promise<unknown> {
+  return page.route(/\/api\/chat/, async (route) => {
+    await device.clearCookies();
+    await route.fulfill({ status: 401, body: "Please log in again." });
+  }, { times: 1 });
+}
+
 async function lists(page: Page, ...expected: string[]): Promise<void> {
   let shown: string[] = [];
   const isEqual = async () =>
@@ -150,6 +158,47 @@ export const OUTAGE_STORIES: Record<string, (user: Visit) => Promise<void>> = {
     assert.equal(await button("Try again").count(), 0);
     await page.unrouteAll();
     await page.getByText("The answer was stopped.").waitFor();
+  },
+
+  async "a login when the old one has expired, and then goes on where it was"(user) {
+    const { page, claude, device, field, button } = user;
+    // Only the page's memory has the drafts now.
+    await page.evaluate(`Storage.prototype.setItem = () => { throw new DOMException("full"); }; 0`);
+    await user.ask("Refund it");
+    await claude.accept();
+    claude.refund("9");
+    claude.end("tool_use");
+    await button("Regenerate").waitFor();
+    await field().fill("Mine");
+    await expireAtNextChange(user);
+    await button("Deny").click();
+    await page.getByText("Your login has expired").waitFor();
+    await holds(field("Name"), user.name);
+    await user.logIn(user.name);
+    await user.answer("All right.");
+    await holds(field(), "Mine");
+
+    await expireAtNextChange(user);
+    await button("Delete").click();
+    await page.getByText("Your login has expired").waitFor();
+    await using other = await device.newPage();
+    await other.goto(page.url());
+    await field("Name", other).fill(user.name);
+    await field("Password", other).fill("demo");
+    await other.keyboard.press("Enter");
+    await user.choose("Refund it");
+    await holds(field(), "Mine");
+  },
+
+  async "nothing of an expired login to the next user"(user) {
+    await user.talk("One", "First.");
+    await expireAtNextChange(user);
+    await user.ask("secret");
+    await user.page.getByText("Your login has expired").waitFor();
+    await user.logIn(`${user.name}x`);
+    await user.talk("Mine", "Yours.");
+    await lists(user.page, "Mine");
+    assert.doesNotMatch(await user.stored(), /secret/);
   },
 
   async "why a login or a deletion fails while Ursula is down"(user) {

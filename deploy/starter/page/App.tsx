@@ -53,7 +53,7 @@ export function App({ account }: { account: Account }) {
   async function remove() {
     if (!confirm("Delete this chat?")) return;
     goTo(newChat());
-    const response = await fetch(`/api/chats/${id}`, { method: "DELETE" })
+    const response = await account.fetch(`/api/chats/${id}`, { method: "DELETE" })
       .catch(() => undefined);
     if (!response?.ok) return alert("The chat couldn't be deleted. Please try again.");
     deleteDrafts(id);

@@ -33,7 +33,8 @@ interface Props {
   begin: (question: string) => string;
 }
 
-export function Chat({ id, account: { user, ursula, renew }, question, goTo, begin }: Props) {
+export function Chat({ id, account, question, goTo, begin }: Props) {
+  const { user, ursula, renew } = account;
   const chat: DurableChat<Message> = useDurableChat<Message>({
     ursula,
     stream: chatOf(user, id),
@@ -42,7 +43,7 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
     fetch: (url, request) =>
       getDraft(`${id}/cancelled`)
         ? Promise.resolve(new Response(CANCELLED, { status: 410 }))
-        : fetch(url, request),
+        : account.fetch(url, request),
     onToolCall({ toolCall: { toolName, toolCallId } }) {
       if (toolName !== "localTime") return;
       chat.addToolOutput({

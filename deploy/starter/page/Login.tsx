@@ -1,7 +1,9 @@
 import { type SubmitEvent, useState } from "react";
+import { nameOf } from "../shared.ts";
 import { changeAccount } from "./account.ts";
 
-export function Login() {
+/** `lastUser` is the one whose login has expired. */
+export function Login({ lastUser }: { lastUser?: string }) {
   const [error, setError] = useState("");
   const [isBusy, setBusy] = useState(false);
   async function logIn(event: SubmitEvent<HTMLFormElement>) {
@@ -14,7 +16,11 @@ export function Login() {
   return (
     <form className="login" onSubmit={logIn}>
       <h1>Welcome</h1>
-      <p>Log in with any name to see its chats.</p>
+      <p>
+        {lastUser
+          ? "Your login has expired. Log in again to continue with your drafts."
+          : "Log in with any name to see its chats."}
+      </p>
       <label>
         Name
         <input
@@ -22,8 +28,9 @@ export function Login() {
           dir="auto"
           autoComplete="username"
           autoCapitalize="none"
+          defaultValue={lastUser && nameOf(lastUser)}
           required
-          autoFocus
+          autoFocus={!lastUser}
         />
       </label>
       <label>
@@ -33,6 +40,7 @@ export function Login() {
           type="password"
           autoComplete="current-password"
           required
+          autoFocus={Boolean(lastUser)}
         />
       </label>
       {error && <p role="alert" className="problem">{error}</p>}

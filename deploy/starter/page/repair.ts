@@ -6,7 +6,7 @@ import type { Account } from "./account.ts";
  * Adds the chats that the list lacks. After a restore, it can be older or newer than they are.
  * This runs in the page, so that a huge list only slows down its own user.
  */
-export async function repairList({ user, ursula }: Account): Promise<void> {
+export async function repairList({ user, ursula, fetch }: Account): Promise<void> {
   const streams = await all(ursula.bucket("users").streams({ prefix: `${user}/chats/` }));
   const events = await all(ursula.stream<ListEvent>(listOf(user)).open({ live: false }));
   const listed = new Set(chatsOf(events).map(({ id }) => id));
