@@ -18,8 +18,13 @@ export async function startUrsula(app: string): Promise<string> {
   return (await node.listen()).url;
 }
 
-/** Serves the page of an app, and passes all other requests on to Ursula. */
-export async function servePage(app: string, port: number, ursula: string): Promise<void> {
+/** Serves the page of an app and its `api` at `/api/`, and passes all other requests on to Ursula. */
+export async function servePage(
+  app: string,
+  port: number,
+  ursula: string,
+  api?: (request: Request) => Promise<Response>,
+): Promise<void> {
   const read = (file: string) => readFile(new URL(`${app}/${file}`, import.meta.url), "utf8");
   const files = new Map([
     ["/", { type: "text/html", text: await read("index.html") }],
@@ -34,6 +39,7 @@ export async function servePage(app: string, port: number, ursula: string): Prom
       const file = files.get(pathname);
       if (file) return new Response(file.text, { headers: { "content-type": file.type } });
       // This is the place to check who may do what.
+      if (api && pathname.startsWith("/api/")) return api(request);
       return forward(request, new URL(`.${pathname}${search}`, ursula));
     },
   });

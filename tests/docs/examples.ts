@@ -29,6 +29,8 @@ const SERVER = ["127.0.0.1:8000", "port: 8000"];
 const TYPED = ["ts", "js"];
 
 const BUILT = new URL("../folds/", import.meta.url);
+/** Readers copy this file next to the programs that import it. */
+const ENGINE = fileURLToPath(new URL("../../docs/examples/workflow/engine.ts", import.meta.url));
 
 const BLOCK_MS_MAX = 180_000;
 
@@ -83,6 +85,7 @@ export async function runExamples(
   for (const module of MODULES.filter((module) => markdown.includes(module))) {
     await shell.run(`cp '${fileURLToPath(new URL(module, BUILT))}' .`, blockMsMax);
   }
+  if (markdown.includes('"./engine.ts"')) await shell.run(`cp '${ENGINE}' .`, blockMsMax);
   const runBlock = async (block: Block, when: string) => {
     const code = renamed(block.code, written, real);
     const file = fileOf(block);
@@ -129,6 +132,7 @@ export async function wrongTypes(pages: Readonly<Record<string, string>>): Promi
     }
     if (files.length === 0) return "";
     await writeDenoConfig(folder);
+    await Deno.copyFile(ENGINE, `${folder}/engine.ts`);
     const { success, stderr } = await new Deno.Command(Deno.execPath(), {
       args: ["check", "--quiet", ...files],
       cwd: folder,

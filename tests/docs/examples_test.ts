@@ -35,7 +35,6 @@ const PAGES = [
   "docs/http-api.md",
   "docs/install.md",
   "docs/later.md",
-  "docs/recipes/approval.md",
   "docs/recipes/mcp.md",
   // Starting PostgreSQL takes as long as five other pages.
   ...isLong ? ["docs/recipes/outbox.md"] : [],
@@ -47,6 +46,7 @@ const PAGES = [
   "docs/security.md",
   "docs/subscriptions.md",
   "docs/ursulactl.md",
+  "docs/workflows.md",
 ];
 
 for (const page of PAGES) {

@@ -27,10 +27,20 @@ const TOOLS =
 /** Pages whose programs run here, on Node. `tests/docs/` runs them on Deno. */
 const PAGES = variants([
   "README.md",
-  ...["install", "client", "access", "subscriptions", "answers", "folds", "later", "security"]
+  ...[
+    "install",
+    "client",
+    "access",
+    "subscriptions",
+    "answers",
+    "folds",
+    "later",
+    "security",
+    "workflows",
+  ]
     .map((name) => `docs/${name}.md`),
   "docs/answers-from-workers.md",
-  ...["approval", "outbox", "personal-data", "tests"].map((name) => `docs/recipes/${name}.md`),
+  ...["outbox", "personal-data", "tests"].map((name) => `docs/recipes/${name}.md`),
 ]);
 /** Pages with a server that they only save, and its file. */
 const SERVERS = [
@@ -226,7 +236,7 @@ for (const [page = "", file] of isLong ? SERVERS : []) {
   });
 }
 
-for (const name of isLong ? ["document", "support", "dashboard", "whiteboard"] : []) {
+for (const name of isLong ? ["document", "support", "dashboard", "whiteboard", "workflow"] : []) {
   Deno.test(`the example ${name} works on Node`, async () => {
     const markdown = await readProjectFile("docs/examples/README.md");
     await run(project, ["npm", "install", ...QUIET, ...installsOf(markdown)], after);
