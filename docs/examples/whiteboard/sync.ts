@@ -53,7 +53,7 @@ export async function* follow(from = "checkpoint"): AsyncGenerator<void> {
   sent.clear();
   let isDue = false;
   for await (const batch of stream.open({ from }).batches()) {
-    const { snapshot, messages, offset, incarnation } = batch;
+    const { snapshot, messages, offset } = batch;
     if (batch.skipped) throw new Error("Retention has deleted a part of this board.");
     if (batch.truncatedOffset) return yield* follow(); // A recovery has lost edits.
     const isOutdated = snapshot && snapshot.state?.version !== VERSION;
@@ -70,7 +70,7 @@ export async function* follow(from = "checkpoint"): AsyncGenerator<void> {
     if (!batch.upToDate) continue;
     if (isDue) {
       const state = { version: VERSION, entries: [...board] };
-      stream.saveCheckpoint(state, offset, { incarnation }).catch(console.warn);
+      stream.saveCheckpoint(state, offset).catch(console.warn);
     }
     [isLoaded, isDue] = [true, false];
     send();
