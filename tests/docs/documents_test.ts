@@ -22,7 +22,7 @@ Deno.test("load() uses a checkpoint of its version, and refuses an incomplete hi
     `
 import { load, ursula } from "./account.ts";
 const account = ursula.stream("bank/kim");
-const show = (from) => load(account, from).then(({ state }) => state.balance, (error) => error.message)
+const show = () => load(account).then(({ state }) => state.balance, (error) => error.code)
   .then(console.log);
 await account.create();
 await show();
@@ -39,8 +39,8 @@ await account.delete();
 await account.create({ maxBytes: 1 });
 await account.appendBatch([50, 2]);
 while ((await account.last(9)).messages.length > 1) await new Promise((go) => setTimeout(go, 50));
-for (const from of ["checkpoint", "beginning"]) await show(from);`,
-    "0\n702\n52\nmigrate the snapshot here\nevents are missing\nevents are missing",
+await show();`,
+    "0\n702\n52\nsnapshot_rejected\nmessages_skipped",
   ));
 
 Deno.test("the guide restores yesterday, and deletes only what is older than a month", () => {
