@@ -7,6 +7,7 @@
 
 /** Together, they take about 4 KiB. */
 const OFFSETS_MAX = 256;
+const BEGINNING = "0".repeat(20);
 
 /** What has a place in a stream, such as a batch. */
 export interface Placed {
@@ -18,6 +19,8 @@ export interface Placed {
 
 /** The incarnations of the last offsets that a stream object has returned. */
 export class OffsetMemory {
+  /** How many appends, one after the other, had an outdated offset since the last one was noted. */
+  refusals = 0;
   /** The oldest first. A string could keep the whole response alive that it was cut from. */
   readonly #positions: number[] = [];
   readonly #incarnations: (string | undefined)[] = [];
@@ -26,6 +29,7 @@ export class OffsetMemory {
 
   note(offset: string, incarnation: string | undefined): void {
     const position = Number(offset), last = this.#incarnations.at(-1);
+    this.refusals = 0;
     if (offset === this.#end?.offset) this.#end = undefined;
     if (position === this.#positions.at(-1) && incarnation === last) return;
     this.#positions.push(position);
@@ -49,6 +53,11 @@ export class OffsetMemory {
   /** Lets the next append use the offset of an error. That proves nothing about a state there. */
   noteEnd(offset: string, incarnation: string | undefined): void {
     this.#end = { offset, incarnation };
+  }
+
+  /** Lets the next append begin a stream that this object has created. */
+  noteCreation(): void {
+    this.noteEnd(BEGINNING, undefined);
   }
 
   /** Returns the incarnation for a state at this offset, or undefined if it is from elsewhere. */

@@ -154,6 +154,7 @@ export class Stream<T = unknown, S = unknown> {
   async create(options: CreateOptions<Chunk<T>> = {}): Promise<boolean> {
     const { isNew, contentType } = await createStream(this.#ref, options);
     this.#contentType.set(contentType);
+    if (isNew) this.#memory.noteCreation();
     return isNew;
   }
 

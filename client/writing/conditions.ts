@@ -8,10 +8,13 @@ import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
 import type { ServerRequest } from "../transport/request.ts";
 import type { AppendOptions, WriteTarget } from "./transfer.ts";
 
+/** A retry loop that has failed this often doesn't read again, and would never end. */
+const REFUSALS_MAX = 10;
+
 /** The conditions of one append. */
 export interface Conditions extends Omit<AppendOptions, "signal"> {
-  /** Whether the client has supplied the incarnation, and not the program. */
-  readonly isRemembered?: boolean | undefined;
+  /** If the client has supplied the incarnation, and not the program: the memory's `refusals`. */
+  readonly refusals?: number | undefined;
 }
 
 /** Returns the conditions of an append. Call it at once, because a later read may change them. */
@@ -21,19 +24,23 @@ export function conditionsOf(
 ): Conditions {
   const isOpen = ifMatch && !(incarnation ?? target.incarnation);
   const remembered = isOpen ? target.memory?.forAppend(ifMatch) : undefined;
-  return { ifMatch, seq, incarnation: incarnation ?? remembered, isRemembered: !!remembered };
+  const refusals = remembered ? target.memory?.refusals : undefined;
+  return { ifMatch, seq, incarnation: incarnation ?? remembered, refusals };
 }
 
 /** Returns the error for the program, after the first request of an append has failed. */
 export function refusalFor(
   { memory }: WriteTarget,
-  { ifMatch, isRemembered }: Conditions,
+  { ifMatch, refusals }: Conditions,
   error: unknown,
 ): unknown {
+  const isReplaced = refusals !== undefined && hasCode(error, "incarnation_mismatch");
   // A program repeats its command after `offset_mismatch`, so that must prove that nothing is stored.
-  const isOutdated = isRemembered && hasCode(error, "incarnation_mismatch") && !error.maybeApplied;
+  const isOutdated = isReplaced && !error.maybeApplied;
+  if (isOutdated && memory) memory.refusals = refusals + 1;
   const message = "the stream was recreated or redacted: read it again with this stream object";
-  const refusal = isOutdated ? new UrsulaError("offset_mismatch", message, { ...error }) : error;
+  const code = (refusals ?? 0) < REFUSALS_MAX ? "offset_mismatch" : "incarnation_mismatch";
+  const refusal = isOutdated ? new UrsulaError(code, message, { ...error }) : error;
   // Other commands may have the same outdated offset, so only a read makes that one valid again.
   if (hasCode(refusal, "offset_mismatch") && refusal.offset && refusal.offset !== ifMatch) {
     memory?.noteEnd(refusal.offset, refusal.incarnation);

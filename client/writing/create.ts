@@ -33,6 +33,7 @@ export async function createStream(
   options: CreateOptions<unknown>,
 ): Promise<Created> {
   const { connection, mode } = stream, { messages = [], forkOf = "", signal } = options;
+  if (!Array.isArray(messages)) throw new TypeError("`messages` must be an array");
   const { path, request, contentType } = creationOf(stream, options);
   const copies = messages.map(copyIfMutable), author = authorOf(stream);
   if (copies.length === 0) {

@@ -371,7 +371,7 @@ export class WriteQueue {
       ifMatch: options.ifMatch,
       seq: options.seq,
       incarnation: options.incarnation,
-      isRemembered: options.isRemembered,
+      refusals: options.refusals,
       signal: stop?.signal,
     });
     try {

@@ -93,6 +93,16 @@ def test_a_reducer_can_use_the_client(plain: Ursula, bucket: str) -> None:
     assert stream.load(lambda total, one: total + one * rates.last(1).messages[0], 0).state == 30
 
 
+async def test_a_load_refuses_an_async_reducer(ursula: AsyncUrsula, bucket: str) -> None:
+    async def newest(_state: Any, message: object) -> object:
+        return message
+
+    stream = ursula.stream(f"{bucket}/a")
+    await stream.create(messages=[1, 2])
+    with pytest.raises(TypeError, match="plain function"):
+        await stream.load(newest, None)
+
+
 def test_a_load_takes_null_for_a_state(plain: Ursula, bucket: str) -> None:
     stream = plain.stream(f"{bucket}/a")
     stream.create()

@@ -164,7 +164,13 @@ Deno.test("neither a wait nor a shutdown nor a mistake runs a workflow's catch b
   assert.ok(await it.flow.send("asleep", "a", "wake up"));
   await it.ursula.stream("runs/cut").create({ messages: [{ type: "done", name: "a" }] });
   it.work(0);
-  for (const text of [/"a" is used twice/, /milliseconds/, /Map/, /a bug/, /lacks the start/]) {
+  for (const text of [
+    /"a" is used twice/,
+    /milliseconds/,
+    /result of "a".*Map/,
+    /a bug/,
+    /lacks the start/,
+  ]) {
     await it.reports(text);
   }
   const has = async (id: string, text: string) =>

@@ -187,7 +187,10 @@ class Turn implements Run {
       if (isFinal) return;
       throw new RetryLater(Math.min(RETRY_MS_MIN * 2 ** retries, RETRY_MS_MAX), { cause });
     }
-    return await this.#stream.append({ type: "done", name, value });
+    return await this.#stream.append({ type: "done", name, value }).catch((cause) => {
+      const problem = `the result of "${name}" in ${this.#stream.name} isn't stored: ${cause}`;
+      throw cause instanceof TypeError ? new TypeError(problem, { cause }) : cause;
+    });
   }
 
   async #wait(name: string, ms: number, ...endings: ("received" | "elapsed")[]): Promise<Entry> {

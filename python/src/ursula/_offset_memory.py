@@ -9,6 +9,10 @@ from contextlib import contextmanager
 from ._errors import OffsetMismatchError, StreamReplacedError
 
 OFFSETS_MAX = 256
+BEGINNING = "0" * 20
+REFUSALS_MAX = 10
+"""A retry loop that has failed this often doesn't read again, and would never end."""
+READ_AGAIN = "the stream was recreated or redacted: read it again with this stream object"
 
 
 class OffsetMemory:
@@ -20,10 +24,12 @@ class OffsetMemory:
         self._end: tuple[str | None, str | None] = (None, None)
         """The end of the stream according to the last refused append, and its incarnation. The next
         append can use it, but it proves nothing about a state there."""
+        self._refusals = 0
+        """How many appends, one after the other, had an outdated offset since one was noted."""
 
     def note(self, offset: str, incarnation: str | None) -> str:
         """Returns the offset."""
-        known = self._incarnations
+        known, self._refusals = self._incarnations, 0
         if offset == self._end[0]:
             self._end = (None, None)
         last = next(reversed(known.values()), None)
@@ -34,6 +40,10 @@ class OffsetMemory:
             del known[next(iter(known))]
         return offset
 
+    def note_creation(self) -> None:
+        """Lets the next append begin a stream that this object has created."""
+        self._end = (BEGINNING, None)
+
     def for_state(self, offset: str) -> str | None:
         """Returns the incarnation for a state at this offset, or None if it is from elsewhere."""
         return self._incarnations.get(offset)
@@ -41,7 +51,7 @@ class OffsetMemory:
     @contextmanager
     def appending(self, if_match: str | None, explicit: str | None) -> Iterator[str | None]:
         """Surrounds an append, and yields the incarnation that it must send."""
-        remembered = None
+        remembered, refusals = None, self._refusals
         if if_match is not None and explicit is None:
             remembered = self._end[1] if if_match == self._end[0] else self.for_state(if_match)
         try:
@@ -53,9 +63,13 @@ class OffsetMemory:
             # A program repeats its command after a mismatch, which must prove that none is stored.
             if not remembered or error.maybe_applied:
                 raise
+            self._refusals = refusals + 1
+            if refusals >= REFUSALS_MAX:
+                error.add_note(READ_AGAIN)
+                raise
             mismatch = OffsetMismatchError(
                 "offset_mismatch",
-                "the stream was recreated or redacted: read it again with this stream object",
+                READ_AGAIN,
                 status=error.status,
                 offset=error.offset,
                 incarnation=error.incarnation,

@@ -1,5 +1,6 @@
 """A stream, for asyncio."""
 
+import inspect
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
 from dataclasses import dataclass
@@ -139,17 +140,21 @@ class AsyncStream[T]:
                     author = self._producer().new_author()
                     head = await self._connection.send("HEAD", source, author=author)
                     content_type = head.headers.get("content-type")
-        if not first:
-            return (await self._put(settings, headers)).status_code == 201
-        # After a lost response, the stream exists. The server names this producer if it made it.
-        producer: Fields = {
-            "producer-id": token_urlsafe(16),
-            "producer-epoch": 0,
-            "producer-seq": 0,
-        }
-        body = first_body(first, content_type or JSON_TYPE)
-        response = await self._put(settings, {**headers, **producer}, body)
-        return response.status_code == 201 or "producer-seq" in response.headers
+        if first:
+            # After a lost response, the stream exists. The server names the producer that made it.
+            producer: Fields = {
+                "producer-id": token_urlsafe(16),
+                "producer-epoch": 0,
+                "producer-seq": 0,
+            }
+            body = first_body(first, content_type or JSON_TYPE)
+            response = await self._put(settings, {**headers, **producer}, body)
+        else:
+            response = await self._put(settings, headers)
+        is_new = response.status_code == 201 or "producer-seq" in response.headers
+        if is_new:
+            self._memory.note_creation()
+        return is_new
 
     async def info(self) -> StreamInfo | None:
         """Describes the stream, or returns None if it doesn't exist."""
@@ -357,7 +362,7 @@ class AsyncStream[T]:
 
         Args:
             reducer: A plain function that returns the state after a message.
-            initial: The state of an empty stream. It is copied, so the reducer may change it.
+            initial: The state of an empty stream. The reducer may change and return a copy of it.
             accepts: Whether the reducer can continue from a stored state, for example because that
                 has the current version. Without a checkpoint that it accepts, the load begins at
                 the snapshot or the first message.
@@ -468,6 +473,8 @@ class AsyncStream[T]:
         accepts: Callable[[Any], object] | None,
         run: Run,
     ) -> Aggregate[S]:
+        if inspect.iscoroutinefunction(reducer):
+            raise TypeError("the reducer must be a plain function, without `async`")
         loaded = await Load(
             name=self.name,
             connection=self._connection,

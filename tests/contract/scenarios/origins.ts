@@ -5,6 +5,7 @@ import { afterApplying, dropRequest } from "../faults.ts";
 import { containing } from "../network.ts";
 import type { Command } from "../protocol.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
+import { OFFSET_ZERO } from "../server.ts";
 
 const MISMATCH = { code: "offset_mismatch", maybeApplied: false };
 
@@ -126,6 +127,38 @@ export const ORIGINS: Scenario[] = [
       assert.equal(await client.run({ op: "publishSnapshot", stream, state: 1, offset }), false);
       await client.run({ op: "append", stream, message: "next", ifMatch: offset });
       assert.deepEqual(await server.messages(stream), ["new", "next"]);
+    },
+  },
+  {
+    name: "a retry loop that never reads again ends with the true error",
+    needs: ["aggregates"],
+    async run(context) {
+      const { client, server, stream } = context;
+      await server.create(stream, ["old"]);
+      const load = async () => Object(await client.run({ op: "load", stream })).offset;
+      const append = { op: "append", stream, message: "late", ifMatch: await load() } as const;
+      for (let round = 0; round < 2; round++) {
+        await recreate(context);
+        for (let tries = 0; tries < 10; tries++) await client.start(append).fails(MISMATCH);
+        await client.start(append).fails({ code: "incarnation_mismatch", maybeApplied: false });
+        await load();
+      }
+      await client.run(append);
+    },
+  },
+  {
+    name: "an object that has created a stream again can append at its beginning",
+    needs: ["aggregates"],
+    async run({ client, server, stream }) {
+      for (const message of ["old", "new"]) {
+        await client.run({ op: "create", stream });
+        await client.run({ op: "append", stream, message, ifMatch: OFFSET_ZERO });
+        assert.deepEqual(await server.messages(stream), [message]);
+        await server.delete(stream);
+        await server.create(stream);
+        await client.run({ op: "load", stream });
+        await server.delete(stream);
+      }
     },
   },
   {
