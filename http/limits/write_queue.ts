@@ -28,12 +28,17 @@ export const REQUEST_BYTES: number = 4 * 1024;
 /** The cost of the writes that start in one event loop iteration, where a small write costs 1. */
 export const BATCH_COST = 256;
 /**
+ * Larger batches cost less per write, but each write waits for a few of them. So they are this many
+ * times smaller for `SHARED_MS` after different callers have used the queue. That doesn't apply to
+ * the fixed cost of early writes, which take so little time that full batches delay nobody more.
+ */
+export const SHARED_FACTOR = 4;
+const SHARED_MS = 10_000;
+/**
  * How many callers without a backlog may each start a small write between two batches. In a batch,
  * it would reach the journal one iteration later.
  */
 export const AHEAD_MAX = 16;
-/** For this long after different callers have used the queue, fewer large writes may overlap. */
-const SHARED_MS = 10_000;
 /** Asking whether a client has left is expensive, so it is only done after a wait this long. */
 const LONG_WAIT_MS = 2_000;
 /** How often waiting writes are checked for their deadline. */
@@ -270,7 +275,7 @@ export class WriteQueue {
     this.#isResuming = false;
     for (const write of this.#costLeft > 0 ? this.#waiting.take(isReady) : []) {
       this.#takeTurn(write, nowMs);
-      this.#costLeft -= write.cost;
+      this.#costLeft -= nowMs < this.#sharedUntilMs ? sharedCostOf(write) : write.cost;
       if (this.#costLeft <= 0) break;
     }
     if (this.#costLeft <= 0 || this.#created.size > 0) this.#schedule();
@@ -416,6 +421,10 @@ async function askForSignal({ request }: Exchange): Promise<void> {
 
 function costOf(bytes: number): number {
   return 1 + bytes / BYTES_PER_COST;
+}
+
+function sharedCostOf({ cost, early }: Waiter): number {
+  return early === undefined ? cost * SHARED_FACTOR : 1 + (cost - 1) * SHARED_FACTOR;
 }
 
 function memoryBytesOf(bytes: number): number {

@@ -7,11 +7,14 @@ import { givenWriteQueue, occupy } from "../../tests/fixtures/write_queue.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import type { Exchange } from "../exchange.ts";
 import type { HttpSettings } from "../settings.ts";
+import { BYTES_PER_COST } from "./fairness.ts";
 import {
   AHEAD_MAX,
   BATCH_COST,
+  type EarlyWrite,
   REJECTION_DELAY_MS,
   REQUEST_BYTES,
+  SHARED_FACTOR,
   WAIT_MS_MAX,
 } from "./write_queue.ts";
 
@@ -91,7 +94,20 @@ Deno.test("a few callers without a backlog start one write ahead of each batch",
     const before = started.length, callers = Array.from({ length: 50 }, (_, n) => round + n);
     for (const caller of ["heavy", ...callers]) [caller, caller].forEach(send);
     assert.deepEqual(started.slice(before), callers.slice(0, AHEAD_MAX));
-    assert.equal(await nextBatch(), BATCH_COST);
+    assert.equal(await nextBatch(), BATCH_COST / SHARED_FACTOR);
+  }
+});
+
+Deno.test("with several callers, only small writes from the lobby start in full batches", async () => {
+  for (const [bytes, batch] of [[0, BATCH_COST], [BYTES_PER_COST, 52]] as const) {
+    const clock = new SimClock(), queue = givenWriteQueue({ clock, groupOf: Number });
+    let started = 0;
+    const early: EarlyWrite = { handle: (turn) => (started++, turn.end()) };
+    for (let n = 0; n < 1_000; n++) queue.addEarly(`${n % 2}`, `${n}`, bytes, 0, early);
+    started = 0;
+    while (started === 0) await clock.step();
+    assert.equal(started, batch);
+    queue.close();
   }
 });
 
