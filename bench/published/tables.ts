@@ -112,6 +112,7 @@ const TABLES: readonly Table[] = [
       "Three nodes on Deno",
     ),
     columns: {
+      "Completed a second": "accepted/s",
       "Completed, % of capacity": "% of capacity",
       "p99, ms": "accepted p99 ms",
       "Light caller: median, ms": "light p50 ms",
