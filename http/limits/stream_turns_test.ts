@@ -59,10 +59,10 @@ Deno.test("the oldest stream holds up no other if it isn't ready", () => {
   assert.deepEqual([queue.size, queue.sizeOf("0")], [30, 30]);
 });
 
-Deno.test("each item of a long backlog comes out once, and in order within its stream", () => {
+Deno.test("each item of a long backlog comes out once, and in order within its stream", async () => {
   const key = fc.nat(5).map(String);
   const step = fc.record({ key, added: fc.nat(900), blocked: key, count: fc.nat(700) });
-  fc.assert(fc.property(fc.array(step), (steps) => {
+  await fc.assert(fc.property(fc.array(step), (steps) => {
     const queue = new StreamTurns<Item>(), items: Item[] = [], taken: Item[] = [];
     for (const { key, added, blocked, count } of steps) {
       for (let n = 0; n < added; n++) {
