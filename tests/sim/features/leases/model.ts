@@ -199,6 +199,8 @@ export class SubscriptionModel {
       (this.settings.isParallel ? one.atMs < fromMs : one.generation < generation)
     );
     if (earlier) throw wrong(`generation ${earlier.generation} acknowledged ${earlier.count}`);
+    // If retention has moved the cursor, a late acknowledgement up to there changes nothing.
+    if (history.wasLimited) cursor.max = Math.max(cursor.max, acked);
     return cursor;
   }
 
