@@ -5,7 +5,7 @@
  * @module
  */
 
-import { unescapeJson } from "../text/json.ts";
+import { compactJson, unescapeJson } from "../text/json.ts";
 import type { Message } from "./message.ts";
 
 /** What somebody has said in one go. */
@@ -25,8 +25,9 @@ export interface Turn {
 /** A JSON value, or a line between server-sent events that has none. */
 interface Entry {
   readonly offset: number;
+  /** The line, or the JSON of the value, in which numbers have all their digits. */
+  readonly source: string;
   readonly value?: unknown;
-  readonly line?: string;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -45,9 +46,7 @@ const FRAMING = /^(:?|(event|id|retry): ?\S*|data: ?\[DONE\])$/;
 export function turnsOf(messages: readonly Message[], isJson: boolean): Turn[] {
   const decoder = new TextDecoder();
   if (isJson) {
-    return join(
-      messages.map(({ offset, bytes }) => ({ offset, value: parsed(decoder.decode(bytes)) })),
-    );
+    return join(messages.map(({ offset, bytes }) => entryOf(offset, decoder.decode(bytes))));
   }
   // Characters and events can be divided among messages.
   const text = messages.map(({ bytes }) => decoder.decode(bytes, { stream: true })).join("");
@@ -60,9 +59,9 @@ export function turnsOf(messages: readonly Message[], isJson: boolean): Turn[] {
 function join(entries: readonly Entry[]): Turn[] {
   const turns: Turn[] = [];
   let running: Turn | undefined;
-  for (const { offset, value, line } of entries) {
-    if (line !== undefined) {
-      turns.push({ offset, speaker: undefined, text: line, kind: "other" });
+  for (const { offset, source, value } of entries) {
+    if (value === undefined) {
+      turns.push({ offset, speaker: undefined, text: source, kind: "other" });
       continue;
     }
     const fields: Fields = Object(value);
@@ -92,7 +91,7 @@ function join(entries: readonly Entry[]): Turn[] {
     running = undefined;
     turns.push(
       text === undefined
-        ? { offset, speaker: undefined, text: unescapeJson(JSON.stringify(value)), kind: "other" }
+        ? { offset, speaker: undefined, text: unescapeJson(compactJson(source)), kind: "other" }
         : { offset, speaker: speakerOf(said), text, kind: "whole" },
     );
   }
@@ -107,16 +106,16 @@ function eventsOf(text: string, offset: number): Entry[] | undefined {
   const whole = lines.slice(offset > 0 ? 1 : 0, -1);
   if (!whole.every((line) => /^($|(data|event|id|retry)?:)/.test(line))) return undefined;
   return lines.filter((line) => !FRAMING.test(line)).map((line) => {
-    const value = line.startsWith("data:") ? parsed(line.slice("data:".length)) : undefined;
-    return typeof value === "object" ? { offset, value } : { offset, line };
+    const data = line.startsWith("data:") ? entryOf(offset, line.slice("data:".length)) : undefined;
+    return typeof data?.value === "object" ? data : { offset, source: line };
   });
 }
 
-function parsed(text: string): unknown {
+function entryOf(offset: number, source: string): Entry {
   try {
-    return JSON.parse(text);
+    return { offset, source, value: JSON.parse(source) };
   } catch {
-    return text;
+    return { offset, source, value: source };
   }
 }
 

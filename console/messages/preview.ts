@@ -1,5 +1,5 @@
 import { hexLine } from "../text/hex.ts";
-import { colorJson, type JsonKind, unescapeJson } from "../text/json.ts";
+import { colorJson, compactJson, type JsonKind, unescapeJson } from "../text/json.ts";
 import { sliceText, visibleLine } from "../text/visible.ts";
 
 /** How to show messages. */
@@ -27,7 +27,7 @@ export function previewOf(bytes: Uint8Array, kind: ContentKind): [JsonKind | "pl
   if (kind === "text") return [["plain", visibleLine(sliceText(text, 0, PREVIEW_LENGTH))]];
   const pieces: [JsonKind, string][] = [];
   let left = PREVIEW_LENGTH;
-  for (const [kind, piece] of colorJson(text)) {
+  for (const [kind, piece] of colorJson(compactJson(text))) {
     if (left <= 0) break;
     const shown = sliceText(spaced(kind, unescapeJson(piece)), 0, left);
     pieces.push([kind, visibleLine(shown)]);

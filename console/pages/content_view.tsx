@@ -4,6 +4,7 @@ import { formatSize } from "../../protocol/values.ts";
 import { pictureType } from "../messages/picture.ts";
 import type { ContentKind } from "../messages/preview.ts";
 import { hexDump } from "../text/hex.ts";
+import { isValidJson } from "../text/json.ts";
 import { sliceText, visibleLines } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { CopyButton } from "../ui/command.tsx";
@@ -31,6 +32,8 @@ export function ContentView(
   const picture = kind === "json" ? undefined : pictureType(bytes);
   const [isHex, setHex] = useState(kind === "bytes" && picture === undefined);
   const text = useMemo(() => new TextDecoder().decode(bytes), [bytes]);
+  // Only the start of a large state is loaded, and earlier releases have stored invalid ones.
+  const isTree = useMemo(() => kind === "json" && isValidJson(text), [kind, text]);
   return (
     <>
       <AsideHeader title={title} detail={detail ?? formatSize(bytes.length)} onClose={onClose}>
@@ -44,8 +47,8 @@ export function ContentView(
         ? <LongHex bytes={bytes} />
         : picture !== undefined
         ? <Picture bytes={bytes} type={picture} />
-        : kind === "json"
-        ? <JsonView text={text} />
+        : isTree
+        ? <JsonView json={text} />
         : <LongText text={text} />}
     </>
   );

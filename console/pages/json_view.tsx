@@ -1,6 +1,7 @@
 import { useMemo, useState } from "preact/hooks";
 import {
   colorJson,
+  compactJson,
   isContainer,
   type JsonPart,
   kindOf,
@@ -21,7 +22,8 @@ const LINE_LENGTH = 60;
 const SHOWN_LETTERS = 1000;
 
 /** Shows JSON as a tree. Strings are decoded, and numbers keep their exact digits. */
-export function JsonView({ text }: { text: string }) {
+export function JsonView({ json }: { json: string }) {
+  const text = useMemo(() => compactJson(json), [json]);
   return (
     <div class="content json">
       <Part text={text} part={{ start: 0, end: text.length }} isOpen />

@@ -71,15 +71,13 @@ export function SavedView(
   }
   const { offset, contentType, length, bytes } = value;
   const isCut = bytes.length < length;
-  const contentKind = kindOfType(contentType);
   return (
     <>
       <ContentView
         title={`${TITLES[kind]} at ${offset}`}
         detail={formatSize(length)}
         bytes={bytes}
-        // Half of a JSON text has no tree.
-        kind={isCut && contentKind === "json" ? "text" : contentKind}
+        kind={kindOfType(contentType)}
         actions={<DownloadButton onClick={onDownload} />}
         onClose={onClose}
       />

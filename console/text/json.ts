@@ -1,7 +1,32 @@
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-/** A value in a JSON text without white space between tokens. */
+/** Whether a text is JSON. */
+export function isValidJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Removes the white space between the tokens of a JSON text, which can end anywhere. The server
+ * does this for messages, but keeps states as they were sent. Words that aren't JSON stay apart.
+ */
+export function compactJson(text: string): string {
+  let compact = "";
+  for (let at = 0; at < text.length;) {
+    const quote = text.indexOf('"', at), start = quote < 0 ? text.length : quote;
+    const between = text.slice(at, start).replace(/\s+/g, " ").replace(/ ?([[\]{}:,]) ?/g, "$1");
+    at = endOfString(text, start);
+    compact += between + text.slice(start, at);
+  }
+  return compact.trim();
+}
+
+/** A value in the result of {@linkcode compactJson}. */
 export interface JsonPart {
   /** Name of the property, as a JSON string. */
   readonly key?: string;
@@ -83,7 +108,7 @@ export type JsonKind = "key" | "string" | "number" | "word" | "mark";
 
 const TOKEN = /("(?:[^"\\]|\\[^])*(?:"|\\?$))(:?)|-?\d[\d.eE+-]*|[a-z]+|[^"\da-z-]+|-/g;
 
-/** Splits the start of a JSON text into parts. It can end anywhere. */
+/** Splits the start of a compact JSON text into parts. It can end anywhere. */
 export function colorJson(text: string): [kind: JsonKind, text: string][] {
   const pieces: [JsonKind, string][] = [];
   for (const match of text.matchAll(TOKEN)) {

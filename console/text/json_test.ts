@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import assert from "node:assert/strict";
-import { colorJson, isContainer, type JsonPart, partsOf } from "./json.ts";
+import { colorJson, compactJson, isContainer, type JsonPart, partsOf } from "./json.ts";
 
 /** Returns the value of a part, parsed with `partsOf()`. */
 function valueOf(text: string, part: JsonPart): unknown {
@@ -17,6 +17,17 @@ Deno.test("partsOf() returns the values of any JSON text", async () => {
     const text = JSON.stringify(value);
     assert.deepEqual(JSON.stringify(valueOf(text, { start: 0, end: text.length })), text);
   }));
+});
+
+Deno.test("compactJson() removes the white space between tokens, and no other", async () => {
+  await fc.assert(
+    fc.property(fc.jsonValue(), fc.constantFrom(" ", "\t", "\r\n "), (value, space) => {
+      const text = space + JSON.stringify(value, null, space) + space;
+      assert.equal(compactJson(text), JSON.stringify(value));
+    }),
+  );
+  assert.equal(compactJson('{ "a" : 1.50 , "b" : "c , d'), '{"a":1.50,"b":"c , d');
+  assert.equal(compactJson("not\n JSON"), "not JSON");
 });
 
 Deno.test("colorJson() preserves the text, wherever it ends", async () => {

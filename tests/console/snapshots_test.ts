@@ -65,6 +65,45 @@ consoleTest(
   },
 );
 
+consoleTest("JSON is shown with all its digits, whatever its white space", async ({ url }) => {
+  const big = "12345678901234567890";
+  await createStream(url, "docs/a", JSON_TYPE, `[1, {"id": ${big}}]`);
+  await put(url, "snapshot/2", '{"version": 1, "balance" : 9}');
+  const indented = `\r\n{\r\n\t"id": ${big},\r\n\t"a , b": [\n 1.50,\n 2\n ],\n "none": { }\n}\n`;
+  await put(url, "checkpoint/30", indented);
+  const headers = { "content-type": JSON_TYPE, "stream-delay": "3600" };
+  await send(`${url}/docs/a/later`, { method: "POST", headers, body: ` { "due": ${big} }\n` });
+  await using opened = await openConsole(url, `${PLACE}?from=oldest`);
+  const { page, press, see } = opened, aside = page.getByRole("complementary");
+  const fields = async (title: string) => {
+    await aside.getByText(title).waitFor();
+    return await aside.locator(".parts > .part").allTextContents();
+  };
+  await see(`{"due":${big}}`);
+  await press("Show the checkpoint");
+  assert.deepEqual(await fields("Checkpoint at"), [`id:${big}`, "a , b:[1.50, 2]", "none:{}"]);
+  await seeRows(opened, "2 Snapshot application/json {version: 1, balance: 9}", `2 {id: ${big}}`);
+  await page.getByRole("row").nth(1).click();
+  assert.deepEqual(await fields("Snapshot at"), ["version:1", "balance:9"]);
+
+  // Earlier releases have stored such snapshots as JSON.
+  await page.route("**/a/snapshot", async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({
+      response,
+      headers: { ...response.headers(), "content-type": JSON_TYPE },
+    });
+  });
+  await put(url, "snapshot/30", "{'version': 2, 'balance': NaN}", "text/plain");
+  await aside.getByText("{'version': 2, 'balance': NaN}").waitFor();
+  await page.unrouteAll({ behavior: "wait" });
+  await createStream(url, "docs/b", "text/event-stream", `data: {"id": ${big}}\n\n`);
+  await page.goto(`${url}/#/buckets/docs/b`);
+  await page.getByRole("heading", { name: "b", exact: true }).waitFor();
+  await press("Text");
+  assert.equal(await page.getByRole("log").locator("p").innerText(), `{"id":${big}}`);
+});
+
 consoleTest("the list says that retention has deleted messages", async ({ url }) => {
   await createStream(url, "docs/a", JSON_TYPE, "[1,2,3]");
   await using opened = await openConsole(url, PLACE);
