@@ -1,6 +1,7 @@
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { turnsOf } from "../messages/conversation.ts";
 import type { Feed, FeedState } from "../messages/feed.ts";
+import type { ContentKind } from "../messages/preview.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Placeholder } from "../ui/problem.tsx";
 import { TerminalText } from "./terminal_text.tsx";
@@ -11,15 +12,16 @@ const COMPLETED_MAX = 10_000;
 const END_PX = 40;
 
 /** The messages of a stream as the text of a conversation, the newest at the end. */
-export function Conversation({ state, feed, isJson, isNewestFirst, onOpen }: {
+export function Conversation({ state, feed, contentKind, isNewestFirst, onOpen }: {
   readonly state: FeedState;
   readonly feed: Feed | undefined;
-  readonly isJson: boolean;
+  readonly contentKind: ContentKind;
   /** Whether to begin at the end. */
   readonly isNewestFirst: boolean;
   readonly onOpen: (offset: number) => void;
 }) {
   const { messages, hasOlder, isLoading, error } = state;
+  const isJson = contentKind === "json";
   const turns = useMemo(() => turnsOf(messages, isJson), [messages, messages.length, isJson]);
   const view = useRef<HTMLDivElement>(null);
   const isAtEnd = useRef(isNewestFirst);
@@ -59,7 +61,7 @@ export function Conversation({ state, feed, isJson, isNewestFirst, onOpen }: {
           >
             <bdi>{visibleLine(speaker ?? LABELS[kind])}</bdi>
           </button>
-          <TerminalText text={text} />
+          <TerminalText text={text} isPiped={kind === "output" && contentKind === "bytes"} />
         </article>
       ))}
       {turns.length > 0 ? null : (

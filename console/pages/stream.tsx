@@ -78,14 +78,14 @@ export function StreamPage(
     goTo({ ...list, from: to }, true);
   };
 
-  const isConversation = isText && kind !== "bytes" && searching === undefined;
+  const isConversation = isText && facts !== undefined && searching === undefined;
   const messages = isConversation
     ? (
       <Conversation
         key={`${from} ${starts}`}
         state={state}
         feed={feed}
-        isJson={kind === "json"}
+        contentKind={kind}
         isNewestFirst={from === "newest"}
         onOpen={show}
       />
@@ -136,7 +136,7 @@ export function StreamPage(
         name={name}
         from={from}
         find={find}
-        isText={kind === "bytes" ? undefined : isText}
+        isText={facts && isText}
         searching={searching}
         state={state}
         status={status}

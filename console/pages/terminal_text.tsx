@@ -4,13 +4,17 @@ import { isTerminalOutput, PLAIN, type Span, terminalLines } from "../text/termi
 import { visibleLines } from "../text/visible.ts";
 
 /** A paragraph. If its text is for a terminal, it has its colors and its overwritten lines. */
-export function TerminalText({ text }: { readonly text: string }) {
+export function TerminalText({ text, isPiped }: {
+  readonly text: string;
+  /** Whether it is known to be the output of a program, whose columns must line up. */
+  readonly isPiped: boolean;
+}) {
   return useMemo(
     () =>
-      isTerminalOutput(text)
+      isPiped || isTerminalOutput(text)
         ? <p class="terminal">{nodesOf(text)}</p>
         : <p dir="auto">{visibleLines(text.replace(/\r$/, ""))}</p>,
-    [text],
+    [text, isPiped],
   );
 }
 

@@ -30,16 +30,17 @@ export const PLAIN: Style = { decorations: [] };
 const ROWS = 100;
 /** How far the cursor can move past the end of a line. */
 const PADDING_MAX = 200;
+const TAB_COLUMNS = 8;
 
 const CONTROL = new RegExp(
   [
-    String.raw`[\r\n\x07\x08]`,
+    String.raw`[\x07-\x0f]`,
     // A command with parameters.
     String.raw`\x1b\[([0-?]*)[ -/]*([@-~])`,
     // A title or the address of a link. One that doesn't end in its line stays text.
     String.raw`\x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\)`,
-    // Character sets and modes.
-    String.raw`\x1b(?:[()][0-9A-B]|[78=>cM])`,
+    // Character sets, modes and short commands.
+    String.raw`\x1b(?:[()][0-9A-B]|[78=>cDEM])`,
     // The start of a command whose end is in a later message.
     String.raw`\x1b(?:\[[0-?]*|[()])?$`,
   ].join("|"),
@@ -61,13 +62,34 @@ export function terminalLines(output: string): readonly (readonly Span[])[] {
     at = index + control.length;
   }
   screen.write(output.slice(at));
-  return screen.lines;
+  return screen.shown;
+}
+
+/** What a program saves, to return to it later. */
+interface SavedCursor {
+  readonly row: number;
+  readonly column: number;
+  readonly top: number;
+  readonly style: Style;
+  readonly anser: Anser;
+  /** The first move to a place on the screen since then: its parameters, and its row in the log. */
+  jump?: readonly [place: string, row: number] | undefined;
+}
+
+/** Anser changes its list of decorations in place. */
+function copyOf(anser: Anser): Anser {
+  return Object.assign(new Anser(), anser, { decorations: [...Reflect.get(anser, "decorations")] });
 }
 
 /** Lines and a cursor. Columns are UTF-16 code units. */
 class Screen {
-  readonly lines: Span[][] = [[]];
-  readonly #anser = new Anser();
+  /** The cursor's line. */
+  #line: Span[] = [];
+  readonly #lines: Span[][] = [this.#line];
+  /** What is at fixed places below the log, such as the progress bar of `apt`. */
+  readonly #statusLines = new Map<string, Span[][]>();
+  #saved: SavedCursor | undefined;
+  #anser = new Anser();
   #style = PLAIN;
   #row = 0;
   #column = 0;
@@ -76,17 +98,17 @@ class Screen {
   /** The first row after the last clearing of the screen. */
   #top = 0;
 
-  get #line(): Span[] {
-    return this.lines[this.#row] ??= [];
+  get shown(): Span[][] {
+    return [this.#lines, ...this.#statusLines.values()].flat();
   }
 
-  write(text: string, style: Style = this.#style): void {
+  write(text: string): void {
     if (text === "") return;
     const after = this.#cut(this.#column + text.length);
     this.#cut(this.#column);
     const gap = this.#column - this.#length;
     if (gap > 0) this.#add({ text: " ".repeat(gap), style: PLAIN });
-    this.#add({ text, style });
+    this.#add({ text, style: this.#style });
     this.#column = this.#length;
     for (const span of after) this.#add(span);
   }
@@ -96,41 +118,105 @@ class Screen {
     // Private commands, such as the one that hides the cursor.
     if (/[<-?]/.test(parameters)) return;
     const mode = parseInt(parameters) || 0, count = mode || 1;
+    const row = this.#row, column = this.#column;
     switch (command) {
       case "m":
         return this.#setStyle(parameters);
       case "\n":
-        if (this.#row === this.lines.length - 1) this.lines.push([]);
-        return this.#moveTo(this.#row + 1, 0);
+      case "\x1bE":
+        return this.#feedLine(0);
+      case "\v":
+      case "\f":
+      case "\x1bD":
+        return this.#feedLine(column);
+      case "\t":
+      case "I":
+        return this.#moveTo(row, (Math.floor(column / TAB_COLUMNS) + count) * TAB_COLUMNS);
+      case "Z":
+        return this.#moveTo(row, (Math.ceil(column / TAB_COLUMNS) - count) * TAB_COLUMNS);
+      case "\x1b7":
+      case "s":
+        return this.#save();
+      case "\x1b8":
+      case "u":
+        return this.#restore();
       case "\r":
       case "G":
-        return this.#moveTo(this.#row, count - 1);
+      case "`":
+        return this.#moveTo(row, count - 1);
       case "\x1bM":
       case "A":
-        return this.#moveTo(this.#row - count, this.#column);
+        return this.#moveTo(row - count, column);
       case "B":
-        return this.#moveTo(this.#row + count, this.#column);
+      case "e":
+        return this.#moveTo(row + count, column);
       case "C":
-        return this.#moveTo(this.#row, this.#column + count);
+      case "a":
+        return this.#moveTo(row, column + count);
       case "\b":
       case "D":
-        return this.#moveTo(this.#row, this.#column - count);
+        return this.#moveTo(row, column - count);
       case "E":
-        return this.#moveTo(this.#row + count, 0);
+        return this.#moveTo(row + count, 0);
       case "F":
-        return this.#moveTo(this.#row - count, 0);
+        return this.#moveTo(row - count, 0);
       case "K":
         return this.#eraseLine(mode);
+      case "X":
+        return this.#splice(column, count, count);
+      case "P":
+        return this.#splice(column, count, 0);
+      case "@":
+        return this.#splice(column, 0, count);
+      case "L":
+        this.#lines.splice(row, 0, ...Array.from({ length: Math.min(count, ROWS) }, () => []));
+        return this.#moveTo(row, 0);
+      case "M":
+        this.#lines.splice(row, count);
+        this.#lines[row] ??= [];
+        return this.#moveTo(row, 0);
       case "J":
+        this.#statusLines.clear();
         if (mode !== 0) return this.#beginScreen();
-        this.lines.length = this.#row + 1;
+        this.#lines.length = row + 1;
         return this.#eraseLine(0);
       // A log doesn't say which of its lines are on the screen, so a position there is unknown.
       case "H":
       case "f":
+      case "d":
+        this.#beginScreen();
+        if (this.#saved) this.#saved.jump ??= [parameters, this.#top];
+        return;
       case "\x1bc":
+        this.#saved = undefined;
         return this.#beginScreen();
     }
+  }
+
+  #feedLine(column: number): void {
+    this.#lines[this.#row + 1] ??= [];
+    this.#moveTo(this.#row + 1, column);
+  }
+
+  #save(): void {
+    const style = this.#style, anser = copyOf(this.#anser);
+    this.#saved = { row: this.#row, column: this.#column, top: this.#top, style, anser };
+  }
+
+  /** What the program has written at a fixed place meanwhile becomes a status line. */
+  #restore(): void {
+    const saved = this.#saved;
+    // The loaded messages can begin after the cursor was saved.
+    if (saved === undefined) return;
+    const [place, row] = saved.jump ?? [];
+    if (place !== undefined && row !== undefined && this.#lines.length - row <= ROWS) {
+      this.#statusLines.set(place, this.#lines.splice(row).filter((line) => line.length > 0));
+      this.#top = saved.top;
+    }
+    saved.jump = undefined;
+    this.#style = saved.style;
+    this.#anser = copyOf(saved.anser);
+    this.#moveTo(saved.row, saved.column);
   }
 
   #setStyle(parameters: string): void {
@@ -144,9 +230,10 @@ class Screen {
   }
 
   #moveTo(row: number, column: number): void {
-    const last = this.lines.length - 1, before = this.#row;
+    const last = this.#lines.length - 1, before = this.#line;
     this.#row = Math.min(Math.max(row, this.#top, last - ROWS), last);
-    if (this.#row !== before) {
+    this.#line = this.#lines[this.#row] ??= [];
+    if (this.#line !== before) {
       this.#length = this.#line.reduce((length, { text }) => length + text.length, 0);
     }
     this.#column = Math.min(Math.max(column, 0), this.#length + PADDING_MAX);
@@ -155,17 +242,25 @@ class Screen {
   /** @param mode 0: from the cursor, 1: up to the cursor, 2: all */
   #eraseLine(mode: number): void {
     const column = this.#column;
-    if (mode === 1) {
-      this.#column = 0;
-      this.write(" ".repeat(Math.min(column + 1, this.#length)), PLAIN);
-      this.#column = column;
-    } else this.#cut(mode === 0 ? column : 0);
+    if (mode === 1) this.#splice(0, column + 1, column + 1);
+    else this.#cut(mode === 0 ? column : 0);
+  }
+
+  /** Replaces characters of the cursor's line with spaces, unless nothing follows them. */
+  #splice(column: number, removed: number, spaces: number): void {
+    const after = this.#cut(column + removed);
+    this.#cut(column);
+    if (after.length === 0) return;
+    this.#add({ text: " ".repeat(Math.min(spaces, removed + PADDING_MAX)), style: PLAIN });
+    for (const span of after) this.#add(span);
   }
 
   /** Continues below everything. */
   #beginScreen(): void {
-    if (this.lines.at(-1)?.length) this.lines.push([]);
-    this.#top = this.lines.length - 1;
+    // The log continues in the line of a saved cursor, even if that is still empty.
+    const last = this.#lines.length - 1, isSaved = (this.#saved?.row ?? -1) >= last;
+    if (this.#lines[last]?.length || isSaved) this.#lines.push([]);
+    this.#top = this.#lines.length - 1;
     this.#moveTo(this.#top, 0);
   }
 

@@ -46,6 +46,28 @@ consoleTest("output has its colors and last progress, wherever messages end", as
   }
 });
 
+consoleTest("piped bytes read as in a terminal, with tabs and a saved cursor", async ({ url }) => {
+  const headers = { "content-type": "application/octet-stream" };
+  await createStream(url, "runs/1", headers["content-type"], "a\tok\nlonger\tok\n");
+  await using opened = await openConsole(url, "#/buckets/runs/1");
+  await opened.press("Text");
+  const output = opened.page.getByRole("log").locator("p"), table = "a       ok\nlonger  ok\n";
+  assert.equal(await output.innerText(), table);
+  for (
+    const body of [
+      "get \x1b710%\x1b850%\x1b",
+      "8100%\nput \x1b[s10%\x1b[u50%\x1b[u100%\n",
+      "copy     10%\r\t100%\n",
+      "\x1b7\x1b[24;0fall 10%\x1b8waiting\r\x1b[4X\x1b[4P\x1b[Kdone\x1b7\x1b[24;0fall 100%\x1b8",
+    ]
+  ) await send(`${url}/runs/1`, { method: "POST", headers, body });
+  await opened.see("all 100%");
+  assert.equal(
+    await output.innerText(),
+    `${table}get 100%\nput 100%\ncopy    100%\ndone\nall 100%`,
+  );
+});
+
 consoleTest("no color hides a text, in either theme", async ({ url }) => {
   const styles = ["30", "97", "93", "34", "31;41", "30;40", "97;107", "7", "8", "38;2;15;16;18"];
   const output = styles.map((style) => `\x1b[${style}m<${style}>\x1b[m\n`).join("");
