@@ -47,6 +47,7 @@ export interface NodeReport extends NodeMetrics {
   readonly backups: {
     readonly failing: boolean;
     readonly interval_ms: number;
+    readonly last_ms: number | null;
     readonly due_ms: number | null;
     readonly problem: string | null;
   } | null;

@@ -37,7 +37,7 @@ const CALLERS: readonly Column<BusyCaller>[] = [
     value: ({ sender }) => sender,
     cell: ({ sender }) => <bdi title={visibleLine(sender)}>{visibleLine(sender)}</bdi>,
   },
-  figure("Connections", ({ connections }) => connections),
+  figure("Live reads", ({ connections }) => connections),
   figure("Requests/s", ({ requests_per_second }) => requests_per_second),
   figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatSize),
   {

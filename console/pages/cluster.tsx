@@ -16,7 +16,7 @@ import {
   readSamples,
 } from "../api/cluster.ts";
 import { connection } from "../api/server.ts";
-import { formatCount, formatDuration } from "../text/numbers.ts";
+import { formatDuration, plural } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -89,7 +89,6 @@ function Figures(
     readonly isOld: boolean;
   },
 ) {
-  const backups = useLoaded(readBackups, [], { everyMs: BACKUPS_MS, keep: "backups" });
   const up = nodes.filter(({ report }) => report !== undefined).length;
   const present = Array.from(history.values())
     .flatMap(({ samples, isOld: isNodeOld }) => isOld || !isNodeOld ? samples.slice(-1) : []);
@@ -97,7 +96,6 @@ function Figures(
     counts.reduce((sum, count) => sum + count, 0) / SAMPLE_S;
   const failed = perSecond(present.map(({ append_errors }) => append_errors));
   const slowest = Math.max(-1, ...present.map(({ append_ms_p99 }) => append_ms_p99 ?? -1));
-  const newest = backups.value?.backups[0];
   return (
     <dl class={isOld ? "figures old" : "figures"}>
       <Figure name={isOld ? "Nodes that were up" : "Nodes up"} isBad={up < nodes.length}>
@@ -112,14 +110,25 @@ function Figures(
           : `${formatRate(perSecond(present.map(({ appends }) => appends)))}/s`}
       </Figure>
       <Figure name="Append latency, p99">{slowest < 0 ? "–" : formatMs(slowest)}</Figure>
-      <Figure name="Last backup">
-        {backups.value === undefined
-          ? "–"
-          : newest === undefined
-          ? "None"
-          : `${formatDuration(Date.now() - Date.parse(newest.at))} ago`}
-      </Figure>
+      <LastBackup nodes={nodes} />
     </dl>
+  );
+}
+
+/** The list of backups is in cold storage. Without it, the node that makes them knows the last one. */
+function LastBackup({ nodes }: { nodes: readonly ClusterNode[] }) {
+  const { value, error } = useLoaded(readBackups, [], { everyMs: BACKUPS_MS, keep: "backups" });
+  const isListed = value !== undefined && error === undefined;
+  const atMs = Math.max(
+    0,
+    ...value?.backups.slice(0, 1).map(({ at }) => Date.parse(at)) ?? [],
+    ...isListed ? [] : nodes.map(({ report }) => report?.backups?.last_ms ?? 0),
+  );
+  const absence = isListed ? "None" : error ? "Unknown" : "–";
+  return (
+    <Figure name="Last backup" detail={error && "Backups can't be listed"}>
+      {atMs > 0 ? `${formatDuration(Date.now() - atMs)} ago` : absence}
+    </Figure>
   );
 }
 
@@ -196,11 +205,13 @@ function NodesTable(
     readonly onDrain: (node: ClusterNode) => void;
   },
 ) {
+  // A single node's figure only counts the writes that are in progress.
+  const hasLag = nodes.length > 1;
   const columns = [
     "Node",
     "State",
     "Leads",
-    "Lag",
+    ...hasLag ? ["Lag"] : [],
     "Shards",
     "Memory",
     "Uptime",
@@ -223,14 +234,16 @@ function NodesTable(
               <tr key={id}>
                 <th scope="row" class={`color${index}`}>{id}</th>
                 <td class={`state ${kind}`}>{state}</td>
-                {report === undefined ? <td colSpan={7} /> : (
+                {report === undefined ? <td colSpan={columns.length - 2} /> : (
                   <>
                     <td>{`${groups.filter(({ leads }) => leads).length} of ${groups.length}`}</td>
-                    <td>{formatCount(lags.get(id) ?? 0)}</td>
+                    {hasLag && <td>{plural(lags.get(id) ?? 0, "entry", "entries")}</td>}
                     <td>{shardsText(report)}</td>
                     <td>
                       {formatSize(report.process?.resident_bytes ?? 0)}{" "}
-                      {report.memory && <span class="minor">{memoryFullness(report.memory)}</span>}
+                      {report.memory && (
+                        <span class="minor">metadata budget {memoryFullness(report.memory)}</span>
+                      )}
                     </td>
                     <td>{formatDuration(report.uptime_ms)}</td>
                     <td>

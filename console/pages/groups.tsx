@@ -2,7 +2,7 @@ import { useMemo, useState } from "preact/hooks";
 import { ADMIN_PATHS, type GroupMetrics } from "../../protocol/admin/api.ts";
 import { formatSize } from "../../protocol/values.ts";
 import { type ClusterNode, order, readNodes, transferPath } from "../api/cluster.ts";
-import { formatCount } from "../text/numbers.ts";
+import { formatCount, plural } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -95,7 +95,9 @@ export function GroupsPage() {
 
 function GroupCells({ group }: { group: ShownGroup }) {
   const { id, leader, voters, learners, lags, streams, parked, bytes } = group;
-  const behind = lags.map(([node, entries]) => `node ${node}: ${formatCount(entries)}`).join(", ");
+  const behind = lags.map(([node, entries]) =>
+    `node ${node}: ${plural(entries, "entry", "entries")}`
+  ).join(", ");
   const waiting = learners.length === 0 ? "" : `, learners: ${learners.join(", ")}`;
   return (
     <>

@@ -61,7 +61,7 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
     "Cold storage",
     "Stored size",
     "Upload backlog",
-    "Failed uploads and reads",
+    "Failed uploads and reads since start",
   ];
   return (
     <div class="wide">
@@ -111,19 +111,25 @@ function BackupsTable(
     );
   }
   return (
-    <div class="wide">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Time</th>
-            <th scope="col">Streams</th>
-            <th scope="col">Size</th>
-            <th scope="col">Kept</th>
-          </tr>
-        </thead>
-        <tbody>{backups.map((backup) => <BackupRow key={backup.id} backup={backup} />)}</tbody>
-      </table>
-    </div>
+    <>
+      <p class="backup minor">
+        Backups share the messages in cold storage with the cluster, so their extra space doesn't
+        include those messages.
+      </p>
+      <div class="wide">
+        <table>
+          <thead>
+            <tr>
+              <th scope="col">Time</th>
+              <th scope="col">Streams</th>
+              <th scope="col">Extra space</th>
+              <th scope="col">Kept</th>
+            </tr>
+          </thead>
+          <tbody>{backups.map((backup) => <BackupRow key={backup.id} backup={backup} />)}</tbody>
+        </table>
+      </div>
+    </>
   );
 }
 

@@ -20,6 +20,19 @@ const REFRESH_MS = 3000;
 /** Explains the `~` before a number of messages. */
 export const ESTIMATES = "~ marks an estimate, which can be far off for messages in cold storage.";
 
+/** The server keeps `waking` after workers have processed all events, until the next one comes. */
+export function shownState(
+  { state, streams_pending }: SubscriptionStatus,
+): SubscriptionStatus["state"] {
+  return state === "waking" && streams_pending === 0 ? "idle" : state;
+}
+
+/** Formats a time unless it has passed. The server keeps the last one. */
+function upcoming(time: string | null): string | null {
+  const atMs = Date.parse(time ?? "");
+  return atMs > Date.now() ? formatTime(atMs) : null;
+}
+
 /** A subscription, why it fails, and what it has given up. */
 export function SubscriptionDialog({ status, onRetry, onClose }: {
   readonly status: SubscriptionStatus;
@@ -48,7 +61,7 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
       "Waiting since",
       streams_pending === 0 ? null : formatTime(Date.now() - oldest_event_ms),
     ],
-    ["Next attempt", next_attempt_at && formatTime(Date.parse(next_attempt_at))],
+    ["Next attempt", upcoming(next_attempt_at)],
     ["Dead letters", given_up === 0 ? null : plural(given_up, "event")],
     ["Lost", messages_lost ? `~${plural(messages_lost, "event")}, to retention or expiry` : null],
     [
@@ -57,7 +70,7 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
     ],
     ["Worker", holder],
     ["Workers", concurrency === undefined ? null : `${workers} of ${concurrency}`],
-    ["Lease until", lease_until && formatTime(Date.parse(lease_until))],
+    ["Lease until", shownState(status) === "idle" ? null : upcoming(lease_until)],
     ["URL", status.url ?? null],
     ["Pattern", value?.pattern ?? null],
   ];

@@ -10,7 +10,7 @@ import { Heading } from "../ui/heading.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Outdated, Placeholder } from "../ui/problem.tsx";
 import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
-import { ESTIMATES, RetryDialog, SubscriptionDialog } from "./subscription.tsx";
+import { ESTIMATES, RetryDialog, shownState, SubscriptionDialog } from "./subscription.tsx";
 
 const REFRESH_MS = 3000;
 
@@ -80,8 +80,9 @@ export function SubscriptionsPage() {
 function SubscriptionCells({ status }: { status: SubscriptionStatus }) {
   const { id, bucket, type, state, streams_pending, oldest_event_ms, last_error } = status;
   const { given_up = 0, messages_lost = 0, messages_waiting, messages_running = 0 } = status;
+  const label = STATES[shownState(status)];
   const said = [
-    last_error === null ? STATES[state] : `${STATES[state]}: ${visibleLine(last_error)}`,
+    last_error === null ? label : `${label}: ${visibleLine(last_error)}`,
     ...(given_up === 0 ? [] : [`${plural(given_up, "event")} dead-lettered`]),
     ...(messages_lost === 0 ? [] : [`~${plural(messages_lost, "event")} lost`]),
   ].join(", ");

@@ -7,9 +7,12 @@ export const EXTENSIONS: Readonly<Record<ContentKind, string>> = {
   bytes: "bin",
 };
 
+/** Characters that some system refuses in a name, and invisible ones, which can disguise its type. */
+const UNSAFE = /(?:[^\w.\P{ASCII}-]|[\p{C}\p{Z}])+/gu;
+
 /** Returns a name for a file that every system allows, such as `runs-17-snapshot.json`. */
 export function fileNameOf(title: string, extension: string): string {
-  return `${title.replace(/[^\w.-]+/g, "-").replace(/^[.-]+/, "") || "stream"}.${extension}`;
+  return `${title.replace(UNSAFE, "-").replace(/^[.-]+/, "") || "stream"}.${extension}`;
 }
 
 /** Lets the browser save a file. */

@@ -32,6 +32,9 @@ export interface MemoryMetrics {
 /** The fraction of the limit at which warnings begin. */
 export const MEMORY_WARNING_PART = 0.8;
 
+/** The growth of one hour says nothing about a later time than this. */
+const FORECAST_MS_MAX = 30 * 86_400_000;
+
 /** For each category of memory use: a description, and advice on how to free that memory. */
 const WORDS: Readonly<Record<MemoryUse, readonly [what: string, help: string]>> = {
   streams: ["streams", "delete streams or give them a TTL"],
@@ -75,7 +78,9 @@ export function memoryFullness(memory: MemoryMetrics): string {
   const mostly = percent === 0 ? "" : `, mostly with ${memoryWords(largestUse(memory.uses)).what}`;
   if (percent >= 100) return `full${mostly}`;
   const { full_in_ms: ms } = memory;
-  const when = ms === null ? "" : `, and at this rate it will be full in ${roughly(ms)}`;
+  const when = ms === null || ms > FORECAST_MS_MAX
+    ? ""
+    : `, and at this rate it will be full in ${roughly(ms)}`;
   return `${percent} % full${mostly}${when}`;
 }
 

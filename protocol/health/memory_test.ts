@@ -19,6 +19,12 @@ function node(id: number, percent: number, full_in_ms: number | null = null, use
   return { id, metrics: { memory } };
 }
 
+Deno.test("memoryFullness() forecasts no more than 30 days", () => {
+  const inDays = (days: number) => memoryFullness(node(1, 0, days * 86_400_000).metrics.memory);
+  assert.equal(inDays(30), "0 % full, and at this rate it will be full in 30 days");
+  assert.equal(inDays(31), "0 % full");
+});
+
 Deno.test("memoryFullness() names no largest use of an empty memory", () => {
   assert.equal(memoryFullness(node(1, 0.1).metrics.memory), "0 % full");
   assert.equal(memoryFullness(node(1, 1).metrics.memory), "1 % full, mostly with streams");

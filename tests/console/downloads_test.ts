@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
+import { quoted } from "../../protocol/shell.ts";
 import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { start } from "../http/client.ts";
 import { browserTest } from "./browser.ts";
@@ -28,7 +29,7 @@ async function assertSaves(
   bytes: Uint8Array | string,
   token?: string,
 ): Promise<void> {
-  const command = await commandIn(page.getByRole("dialog"), `-o ${file}`);
+  const command = await commandIn(page.getByRole("dialog"), `-o ${quoted(file)}`);
   assert.ok((await runCommand(command, token)).equals(Buffer.from(bytes)), command);
   const [download] = await Promise.all([page.waitForEvent("download"), press("Download")]);
   assert.equal(download.suggestedFilename(), file);
@@ -101,6 +102,15 @@ consoleTest(
     }
   },
 );
+
+consoleTest("a download keeps the letters of any language in its name", async ({ url }) => {
+  const id = encodeURIComponent("注文/Größe\u202e😀");
+  await createStream(url, `shop/${id}`, "application/json", "[1]");
+  await using opened = await openConsole(url, `#/buckets/shop/${id}`);
+  await openDownload(opened, "messages");
+  await opened.see("as 注文-Größe-😀.json");
+  await assertSaves(opened, "注文-Größe-😀.json", "[1]");
+});
 
 consoleTest("a compacted stream's messages and state keep their bytes", async ({ url }) => {
   const change = (price: string) =>
