@@ -128,12 +128,14 @@ async function checkForks(
  * Deletes streams of a bucket until it lists no more that can be deleted. See `Bucket`.
  *
  * @param mayDelete asked right before each deletion; a stream that it spares ends up in `left`
+ * @param incarnations by name; spares a stream that was created again after it was listed
  */
 export async function deleteStreams(
   connection: Connection,
   bucket: string,
   { prefix, exact, dryRun, onProgress, signal }: DeleteStreamsOptions,
   mayDelete: (stream: ListedStream) => boolean = () => true,
+  incarnations?: ReadonlyMap<string, string | undefined>,
 ): Promise<Deletion> {
   if (typeof prefix !== "string") {
     throw new TypeError('deleteStreams() needs a prefix; "" means all');
@@ -159,8 +161,11 @@ export async function deleteStreams(
       const { name } = listed;
       try {
         const stream = streamRef(connection, name);
-        if (await deleting(stream, connection.remove(stream.paths.flat, { signal }))) deleted++;
+        const headers = { "stream-incarnation": incarnations?.get(name) };
+        const removal = connection.remove(stream.paths.flat, { signal }, headers);
+        if (await deleting(stream, removal)) deleted++;
       } catch (error) {
+        if (hasCode(error, "incarnation_mismatch")) return;
         // A retry gets this error if the stream has forks.
         if (hasCode(error, "stream_gone")) deleted++;
         else if (isRefusal(error)) errors.set(name, error as UrsulaError);

@@ -1,7 +1,11 @@
 import type { DeleteStreamsOptions, Deletion, ListedStream } from "../../client/mod.ts";
 import { ignoreErrors } from "../../client/errors.ts";
+import { inParallel } from "../../client/parallel.ts";
 import { deleteStreams, partialDeletionOf } from "../../client/resources/listing.ts";
 import { server, ursula } from "./server.ts";
+
+/** As many as a browser has connections to a server. */
+const STREAMS_AT_ONCE = 6;
 
 /** What a deletion has done. */
 export interface Outcome extends Deletion {
@@ -25,8 +29,21 @@ export async function deleteCounted(
   const createdMs = new Map(counted.map(({ name, createdAt }) => [name, createdAt.getTime()]));
   const mayDelete = ({ name, createdAt }: ListedStream): boolean =>
     !stop.aborted && createdMs.get(name) === createdAt.getTime();
-  const done = await deleteStreams(server.forWrites(), bucket, { prefix, ...options }, mayDelete)
-    .catch(partialDeletionOf);
+  // A listing has no incarnations. These come first, so that each belongs to the counted stream if
+  // the deletion then lists that stream with its old time of creation.
+  const incarnations = new Map<string, string | undefined>();
+  await inParallel(counted, STREAMS_AT_ONCE, async ({ name }) => {
+    if (stop.aborted) return;
+    const info = await ignoreErrors([403], ursula.stream(name).info({ signal: options.signal }));
+    incarnations.set(name, info?.incarnation);
+  });
+  const done = await deleteStreams(
+    server.forWrites(),
+    bucket,
+    { prefix, ...options },
+    mayDelete,
+    incarnations,
+  ).catch(partialDeletionOf);
   const isCancelled = stop.aborted;
   // The server refuses this while forks keep streams of the bucket.
   const expected = done.keptForForks ?? done.forksUnchecked ? ["bucket_not_empty" as const] : [];

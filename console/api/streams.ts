@@ -69,6 +69,12 @@ export interface StreamName {
   readonly stream: string;
 }
 
+/** The stream that the user has seen. A change fails if another one has its name by then. */
+export interface ShownStream extends StreamName {
+  /** Unknown if the access token may not read the stream. */
+  readonly incarnation?: string | undefined;
+}
+
 const PAGE_STREAMS = 1000;
 
 const encoder = new TextEncoder();
@@ -195,11 +201,12 @@ export async function readFacts(name: StreamName, signal: AbortSignal): Promise<
 
 /** Reads messages from an offset, at least one if there are any. */
 export async function readFrom(
-  name: StreamName,
+  name: ShownStream,
   { offset, max_bytes }: { readonly offset: number; readonly max_bytes: number },
   signal: AbortSignal,
 ): Promise<StreamPart> {
-  const options = { from: String(offset), maxBytes: max_bytes, live: false, signal };
+  const { incarnation } = name;
+  const options = { from: String(offset), incarnation, maxBytes: max_bytes, live: false, signal };
   const { value } = await exactStream(name).open(options).batches().next();
   return value ? streamPartOf(value) : { isSplit: true, messages: [], next: offset };
 }
@@ -286,8 +293,13 @@ export function exactStream({ bucket, stream }: StreamName): Stream<string | Uin
 }
 
 /** Returns the client's object for a stream. With `whole`, no error advises an option of the client. */
-export function clientStream({ bucket, stream }: StreamName): Stream<Uint8Array> {
-  return ursula.stream<Uint8Array>(`${bucket}/${stream}`, { whole: true });
+export function clientStream({ bucket, stream, incarnation }: ShownStream): Stream<Uint8Array> {
+  return ursula.stream<Uint8Array>(`${bucket}/${stream}`, { whole: true, incarnation });
+}
+
+/** Returns the headers that keep a request from changing a stream that was created again. */
+export function onlyShown({ incarnation }: ShownStream): Record<string, string> {
+  return incarnation ? { "Stream-Incarnation": incarnation } : {};
 }
 
 /**
@@ -296,16 +308,17 @@ export function clientStream({ bucket, stream }: StreamName): Stream<Uint8Array>
  * @throws {UrsulaError}
  */
 export async function appendText(
-  name: StreamName,
+  name: ShownStream,
   contentType: string,
-  body: string,
+  body: string | Blob,
 ): Promise<void> {
-  await send(streamPath(name), { method: "POST", headers: { "content-type": contentType }, body });
+  const headers = { "content-type": contentType, ...onlyShown(name) };
+  await send(streamPath(name), { method: "POST", headers, body });
 }
 
 /** Appends a copy of a message. */
 export async function appendExactly(
-  name: StreamName,
+  name: ShownStream,
   contentType: string,
   bytes: Uint8Array,
 ): Promise<void> {
@@ -313,7 +326,7 @@ export async function appendExactly(
   const body = new Blob(
     isJson(contentType) ? ["[", new Uint8Array(bytes), "]"] : [new Uint8Array(bytes)],
   );
-  await send(streamPath(name), { method: "POST", headers: { "content-type": contentType }, body });
+  await appendText(name, contentType, body);
 }
 
 function pathsOf({ bucket, stream }: StreamName): paths.StreamPaths {

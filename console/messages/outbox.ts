@@ -4,13 +4,18 @@
  * @module
  */
 
-import { appendText, clientStream, type StreamName } from "../api/streams.ts";
+import { appendText, clientStream, type ShownStream, type StreamName } from "../api/streams.ts";
 import { explainError } from "../ui/problem.tsx";
 import { createStore, type Store } from "../ui/store.ts";
 import { kindOfType } from "./preview.ts";
 
 /** A message that isn't appended yet. */
 export type Draft = string | File;
+
+/** The stream that the page shows when the user sends a message. */
+export interface Target extends ShownStream {
+  readonly contentType: string;
+}
 
 /** The messages of an {@linkcode Outbox}. */
 export interface Drafts {
@@ -30,7 +35,7 @@ const outboxes = new Map<string, Outbox>();
 /** Returns the outbox of a stream. */
 export function outboxOf(name: StreamName): Outbox {
   const key = `${name.bucket}/${name.stream}`;
-  const outbox = outboxes.get(key) ?? new Outbox(name);
+  const outbox = outboxes.get(key) ?? new Outbox();
   outboxes.set(key, outbox);
   return outbox;
 }
@@ -40,11 +45,6 @@ export class Outbox {
   readonly drafts: Store<Drafts> = createStore<Drafts>(
     { text: "", file: undefined, sending: [], unsent: [], error: "" },
   );
-  readonly #name: StreamName;
-
-  constructor(name: StreamName) {
-    this.#name = name;
-  }
 
   /** Whether it has no message at all. */
   get isEmpty(): boolean {
@@ -62,17 +62,17 @@ export class Outbox {
   }
 
   /** Sends what is in the form, and makes room for the next message. */
-  submit(contentType: string): void {
+  submit(target: Target): void {
     if (this.#isFormEmpty) return;
     const { text, file } = this.drafts.value;
     this.change(file === undefined ? { text: "" } : { file: undefined });
-    this.#send(file ?? text, contentType);
+    this.#send(file ?? text, target);
   }
 
   /** Sends an unsent message. */
-  retry(index: number, contentType: string): void {
+  retry(index: number, target: Target): void {
     const draft = this.discard(index);
-    if (draft !== undefined) this.#send(draft, contentType);
+    if (draft !== undefined) this.#send(draft, target);
   }
 
   /** Removes an unsent message, and returns it. */
@@ -88,13 +88,13 @@ export class Outbox {
     this.change(typeof draft === "string" ? { text: draft } : { file: draft });
   }
 
-  async #send(draft: Draft, contentType: string): Promise<void> {
+  async #send(draft: Draft, target: Target): Promise<void> {
     const before = this.drafts.value.sending;
     this.change({ sending: [...before, draft], error: "" });
     if (before.length > 0) return;
     try {
       for (let next; (next = this.drafts.value.sending[0]) !== undefined;) {
-        await append(this.#name, contentType, next);
+        await append(target, next);
         this.change({ sending: this.drafts.value.sending.slice(1) });
       }
     } catch (reason) {
@@ -105,9 +105,10 @@ export class Outbox {
   }
 }
 
-async function append(name: StreamName, contentType: string, draft: Draft): Promise<void> {
-  if (typeof draft === "string") await appendText(name, contentType, draft);
+async function append(target: Target, draft: Draft): Promise<void> {
+  const { contentType } = target;
+  if (typeof draft === "string") await appendText(target, contentType, draft);
   else if (kindOfType(contentType) === "json") {
-    await appendText(name, contentType, await draft.text());
-  } else await clientStream(name).append(draft);
+    await appendText(target, contentType, await draft.text());
+  } else await clientStream(target).append(draft);
 }

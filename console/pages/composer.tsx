@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { formatSize } from "../../protocol/values.ts";
-import { type StreamName, streamPath } from "../api/streams.ts";
+import { type ShownStream, streamPath } from "../api/streams.ts";
 import { type Draft, outboxOf } from "../messages/outbox.ts";
 import { kindOfType } from "../messages/preview.ts";
 import { Command } from "../ui/command.tsx";
@@ -12,7 +12,7 @@ import { ContentTypeInput } from "./create_stream.tsx";
 /** A form that stays open, to append several messages. */
 export function Composer(
   { name, contentType: known, onClose }: {
-    readonly name: StreamName;
+    readonly name: ShownStream;
     /** Undefined if the access token doesn't allow reading it. */
     readonly contentType: string | undefined;
     readonly onClose: () => void;
@@ -21,6 +21,7 @@ export function Composer(
   const [chosen, setChosen] = useState("application/json");
   const contentType = known ?? chosen;
   const kind = kindOfType(contentType);
+  const target = { ...name, contentType };
   const outbox = outboxOf(name);
   const { text, file, sending, unsent, error } = useStore(outbox.drafts);
   const area = useRef<HTMLTextAreaElement>(null);
@@ -28,7 +29,7 @@ export function Composer(
   useLayoutEffect(() => area.current?.focus(), [file]);
   const send = (event: Event) => {
     event.preventDefault();
-    outbox.submit(contentType);
+    outbox.submit(target);
     area.current?.focus();
   };
   const onKeyDown = (event: KeyboardEvent) => {
@@ -83,7 +84,7 @@ export function Composer(
           <li key={at}>
             <span class="problem">Unsent</span>
             <bdi>{labelOf(draft)}</bdi>
-            <button type="button" onClick={() => outbox.retry(at, contentType)}>Retry</button>
+            <button type="button" onClick={() => outbox.retry(at, target)}>Retry</button>
             <button type="button" disabled={(file ?? text) !== ""} onClick={() => outbox.edit(at)}>
               Edit
             </button>

@@ -1,4 +1,7 @@
-import { clientStream, type StreamName, streamPath } from "../api/streams.ts";
+import { useState } from "preact/hooks";
+import { ignoreErrors } from "../../client/errors.ts";
+import { send } from "../api/server.ts";
+import { onlyShown, type ShownStream, streamPath } from "../api/streams.ts";
 import { goTo } from "../route.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
@@ -6,20 +9,21 @@ import { Dialog } from "../ui/dialog.tsx";
 
 /** Asks for confirmation before closing or deleting a stream. */
 export function EndDialog(
-  { name, isDelete, onDone, onClose }: {
-    readonly name: StreamName;
+  { name: shown, isDelete, onDone, onClose }: {
+    readonly name: ShownStream;
     readonly isDelete: boolean;
     readonly onDone: () => void;
     readonly onClose: () => void;
   },
 ) {
+  // The page behind the dialog follows a stream that is created again.
+  const [name] = useState(shown);
   const { bucket, stream } = name;
+  const path = streamPath(name), method = isDelete ? "DELETE" : "POST";
+  const headers = { ...isDelete ? {} : { "Stream-Closed": "true" }, ...onlyShown(name) };
   const end = async () => {
-    if (!isDelete) {
-      await clientStream(name).close();
-      return onDone();
-    }
-    await clientStream(name).delete();
+    await ignoreErrors(isDelete ? [404, 410] : [], send(path, { method, headers }));
+    if (!isDelete) return onDone();
     goTo({ page: "bucket", bucket, find: "" });
   };
   const verb = isDelete ? "Delete" : "Close";
@@ -38,14 +42,7 @@ export function EndDialog(
           : "Nothing can be appended after that. The messages stay, and live readers end. " +
             "Scheduled messages are dropped."}
       </p>
-      {isDelete ? <Command isWhole method="DELETE" path={streamPath(name)} /> : (
-        <Command
-          isWhole
-          method="POST"
-          path={streamPath(name)}
-          headers={{ "Stream-Closed": "true" }}
-        />
-      )}
+      <Command isWhole method={method} path={path} headers={headers} />
     </Dialog>
   );
 }

@@ -5,12 +5,14 @@
  */
 
 import { useState } from "preact/hooks";
+import { toOffset } from "../../client/encoding/offsets.ts";
+import { formatEventId } from "../../protocol/offset.ts";
 import { formatSize } from "../../protocol/values.ts";
 import {
   appendExactly,
   clientStream,
   readFrom,
-  type StreamName,
+  type ShownStream,
   streamPath,
   typedPath,
 } from "../api/streams.ts";
@@ -23,7 +25,7 @@ import { useLoaded } from "../ui/loaded.ts";
 import { NameInput } from "../ui/name_input.tsx";
 
 interface Props {
-  readonly name: StreamName;
+  readonly name: ShownStream;
   readonly contentType: string;
   readonly message: Message;
   readonly onClose: () => void;
@@ -77,8 +79,11 @@ export function EditDialog(
 export function ForkDialog({ name, contentType, message: { offset }, onClose }: Props) {
   const { bucket } = name;
   const [stream, setStream] = useState(`${name.stream}-fork`);
-  const readEnd = async (signal: AbortSignal) =>
-    String((await readFrom(name, { offset, max_bytes: 1 }, signal)).next).padStart(20, "0");
+  // With the incarnation, the server refuses the offset for a stream that was created again.
+  const readEnd = async (signal: AbortSignal) => {
+    const { next } = await readFrom(name, { offset, max_bytes: 1 }, signal);
+    return formatEventId(toOffset(next), name.incarnation ?? "");
+  };
   const { value: end } = useLoaded(readEnd, [offset]);
   const fork = async () => {
     const forkOffset = end ?? await readEnd(new AbortController().signal);

@@ -1,5 +1,6 @@
+import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { exactStream, messagesOf, type StreamName } from "../api/streams.ts";
+import { exactStream, messagesOf, type ShownStream, type StreamName } from "../api/streams.ts";
 import type { Message } from "../messages/message.ts";
 import { pictureType } from "../messages/picture.ts";
 import type { ContentKind } from "../messages/preview.ts";
@@ -20,7 +21,7 @@ import { EditDialog, ForkDialog, RepeatDialog } from "./message_dialogs.tsx";
 /** A message, with what one can do with it. */
 export function MessageView(
   { name, contentType, message, atMs, kind, isRemoved, canAppend, onClose }: {
-    readonly name: StreamName;
+    readonly name: ShownStream;
     readonly contentType: string;
     readonly message: Message;
     /** When it was appended, in ms since the Unix epoch. */
@@ -34,8 +35,9 @@ export function MessageView(
 ) {
   const { offset, bytes } = message;
   const [isCompared, setCompared] = useState(false);
-  const [dialog, setDialog] = useState<"repeat" | "edit" | "fork" | undefined>(undefined);
-  const about = { name, contentType, message, onClose: () => setDialog(undefined) };
+  // A dialog keeps its stream and its message, while the page follows one that is created again.
+  const [dialog, setDialog] = useState<ComponentChildren>(null);
+  const about = { name, contentType, message, onClose: () => setDialog(null) };
   const copyLink = () => {
     const hash = hashOf({ page: "stream", ...name, from: "newest", beside: offset });
     return copyText(new URL(hash, location.href).href);
@@ -74,23 +76,25 @@ export function MessageView(
               {
                 text: "Append again…",
                 isDisabled: !canAppend,
-                onChoose: () => setDialog("repeat"),
+                onChoose: () => setDialog(<RepeatDialog {...about} />),
               },
               {
                 text: "Edit and append…",
                 isDisabled: !canAppend || kind === "bytes",
-                onChoose: () => setDialog("edit"),
+                onChoose: () => setDialog(<EditDialog {...about} kind={kind} />),
               },
-              { text: "Fork here…", isDisabled: isRemoved, onChoose: () => setDialog("fork") },
+              {
+                text: "Fork here…",
+                isDisabled: isRemoved,
+                onChoose: () => setDialog(<ForkDialog {...about} />),
+              },
             ]}
           />
         }
       >
         {isCompared ? <Comparison name={name} message={message} kind={kind} /> : undefined}
       </ContentView>
-      {dialog === "repeat" ? <RepeatDialog {...about} /> : null}
-      {dialog === "edit" ? <EditDialog {...about} kind={kind} /> : null}
-      {dialog === "fork" ? <ForkDialog {...about} /> : null}
+      {dialog}
     </>
   );
 }

@@ -166,7 +166,7 @@ export function StreamPage(
       )}
       {ending && (
         <EndDialog
-          name={name}
+          name={{ ...name, incarnation: facts?.incarnation }}
           isDelete={ending === "delete"}
           onDone={status.reload}
           onClose={() => setEnding(undefined)}

@@ -28,7 +28,7 @@ export function StreamHeading(
   },
 ) {
   const { bucket, stream } = name;
-  const { facts, isGone, isClosed, canAppend } = status;
+  const { facts, isGone, isDenied, isClosed, canAppend } = status;
   const appendButton = useRef<HTMLButtonElement>(null);
   const outbox = outboxOf(name);
   const { error } = useStore(outbox.drafts);
@@ -70,7 +70,8 @@ export function StreamHeading(
             {
               text: "Delete stream…",
               isDanger: true,
-              isDisabled: isGone,
+              // The dialog has to know which stream it shows.
+              isDisabled: isGone || facts === undefined && !isDenied,
               onChoose: () => onEnd("delete"),
             },
           ]}
@@ -89,7 +90,13 @@ export function StreamHeading(
       </Heading>
       {/* A draft stays while the user changes the token. */}
       {isAppending && (!isGone && !isClosed || !outbox.isEmpty)
-        ? <Composer name={name} contentType={facts?.contentType} onClose={closeComposer} />
+        ? (
+          <Composer
+            name={{ ...name, incarnation: facts?.incarnation }}
+            contentType={facts?.contentType}
+            onClose={closeComposer}
+          />
+        )
         : null}
     </>
   );

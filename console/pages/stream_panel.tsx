@@ -70,7 +70,7 @@ export function StreamPanel(
   return (
     <MessageView
       key={message.offset}
-      name={name}
+      name={{ ...name, incarnation: facts.incarnation }}
       contentType={facts.contentType}
       message={message}
       atMs={times.get(message.offset)}

@@ -74,6 +74,7 @@ const PLAIN: Readonly<Record<string | number, string>> = {
   bucket_not_found: "There is no bucket with this name.",
   stream_not_found: "There is no stream with this name.",
   stream_gone: "This stream was deleted.",
+  incarnation_mismatch: "This stream was deleted, and perhaps created again. Nothing was changed.",
   offset_beyond_tail:
     "The server has lost these messages: its disk was restored to an earlier state.",
   offset_not_boundary: "No message begins at this offset.",

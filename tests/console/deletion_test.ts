@@ -146,6 +146,21 @@ consoleTest("streams that have replaced counted ones stay", async ({ url }) => {
   assert.deepEqual(await namesAt(url), ["kim/a", "kim/d"]);
 });
 
+consoleTest("a stream that is created again while its deletion is sent stays", async ({ url }) => {
+  await create(url, "kim/a", "kim/b");
+  await using opened = await openConsole(url, "#/buckets/people");
+  const { held, release } = await holdDeletions(opened);
+  await confirm(opened, "kim/", 2);
+  await held;
+  await new Ursula(url).stream("people/kim/a").delete();
+  await create(url, "kim/a");
+  release();
+  await opened.page.getByRole("heading", { name: /deleted$/ }).waitFor();
+  assert.deepEqual(await namesAt(url), ["kim/a"]);
+  await opened.see("1 stream deleted");
+  await opened.see("after the count weren't deleted. 1 stream left, such as people/kim/a.");
+});
+
 consoleTest("Cancel stops a deletion, and says how many streams are gone", async ({ url }) => {
   await create(url, ...Array.from({ length: 40 }, (_, at) => `kim/${at}`));
   await using opened = await openConsole(url, "#/buckets/people");
