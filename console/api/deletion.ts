@@ -2,6 +2,8 @@ import type { DeleteStreamsOptions, Deletion, ListedStream } from "../../client/
 import { ignoreErrors } from "../../client/errors.ts";
 import { inParallel } from "../../client/parallel.ts";
 import { deleteStreams, partialDeletionOf } from "../../client/resources/listing.ts";
+import { streamRef } from "../../client/resources/stream_ref.ts";
+import { headOf } from "../../client/resources/stream_settings.ts";
 import { server, ursula } from "./server.ts";
 
 /** As many as a browser has connections to a server. */
@@ -34,8 +36,8 @@ export async function deleteCounted(
   const incarnations = new Map<string, string | undefined>();
   await inParallel(counted, STREAMS_AT_ONCE, async ({ name }) => {
     if (stop.aborted) return;
-    const info = await ignoreErrors([403], ursula.stream(name).info({ signal: options.signal }));
-    incarnations.set(name, info?.incarnation);
+    const reading = headOf(streamRef(server, name), { signal: options.signal });
+    incarnations.set(name, (await ignoreErrors([403], reading))?.incarnation);
   });
   const done = await deleteStreams(
     server.forWrites(),

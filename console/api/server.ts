@@ -6,7 +6,6 @@
 
 import { type Ursula, UrsulaError } from "../../client/mod.ts";
 import { bucketOf } from "../../client/resources/bucket.ts";
-import { Stream } from "../../client/resources/stream.ts";
 import { connect } from "../../client/transport/connection.ts";
 import { ADMIN_PREFIX } from "../../protocol/admin/api.ts";
 import { isGatewayFailure } from "../../protocol/gateways.ts";
@@ -41,11 +40,11 @@ export const server = connect(BASE, { fetch: monitoredFetch, retryMs: 0 });
 
 /**
  * The client for the same server. It never retries: the page repeats reads itself, and users can
- * repeat their actions. The class `Ursula` would add its workers to the page.
+ * repeat their actions. The classes `Ursula` and `Stream` would add their workers, producers and
+ * signals to the page.
  */
-export const ursula: Pick<Ursula, "bucket" | "stream"> = {
+export const ursula: Pick<Ursula, "bucket"> = {
   bucket: (name) => bucketOf(server, name),
-  stream: (name, options) => new Stream(server, name, options),
 };
 
 /**

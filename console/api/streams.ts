@@ -8,8 +8,12 @@ import type { Limits } from "../text/retention.ts";
 import type { Batch, LastOptions, Stream } from "../../client/mod.ts";
 import { isJson } from "../../client/encoding/content.ts";
 import * as paths from "../../client/encoding/path.ts";
+import { readLast } from "../../client/reading/page.ts";
+import { createReader, type OpenOptions, type Reader } from "../../client/reading/reader.ts";
+import { OffsetMemory } from "../../client/resources/offset_memory.ts";
+import { type StreamRef, streamRef } from "../../client/resources/stream_ref.ts";
 import type { Message } from "../messages/message.ts";
-import { readBody, send, sendForJson, ursula } from "./server.ts";
+import { readBody, send, sendForJson, server } from "./server.ts";
 
 /** A page of a list. */
 export interface ListPage<T> {
@@ -287,14 +291,23 @@ export async function readState(name: StreamName, signal: AbortSignal): Promise<
   };
 }
 
-/** Returns the client's object for a stream. JSON stays text, because `1.0` would become `1`. */
-export function exactStream({ bucket, stream }: StreamName): Stream<string | Uint8Array> {
-  return ursula.stream(`${bucket}/${stream}`, { json: "text" });
+/** The ways to read a stream, as in the client's `Stream`. */
+export interface ExactStream extends Pick<Stream<string | Uint8Array>, "last"> {
+  open(options: OpenOptions<unknown>): Reader<string | Uint8Array, unknown>;
 }
 
-/** Returns the client's object for a stream. With `whole`, no error advises an option of the client. */
-export function clientStream({ bucket, stream, incarnation }: ShownStream): Stream<Uint8Array> {
-  return ursula.stream<Uint8Array>(`${bucket}/${stream}`, { whole: true, incarnation });
+/** Returns the readers of a stream. JSON stays text, because `1.0` would become `1`. */
+export function exactStream(name: StreamName): ExactStream {
+  const stream = refOf(name), memory = new OffsetMemory();
+  return {
+    open: (options) => createReader(stream, options, memory),
+    last: async (count, options = {}) => memory.keep(await readLast(stream, count, options)),
+  };
+}
+
+/** Names a stream for the functions of the client. */
+export function refOf({ bucket, stream }: StreamName): StreamRef {
+  return streamRef(server, `${bucket}/${stream}`, "text");
 }
 
 /** Returns the headers that keep a request from changing a stream that was created again. */
@@ -303,11 +316,11 @@ export function onlyShown({ incarnation }: ShownStream): Record<string, string> 
 }
 
 /**
- * Appends a text of the user. JSON isn't parsed here, because this would change numbers.
+ * Appends a text or a file of the user. JSON isn't parsed here, because this would change numbers.
  *
  * @throws {UrsulaError}
  */
-export async function appendText(
+export async function appendBody(
   name: ShownStream,
   contentType: string,
   body: string | Blob,
@@ -326,7 +339,7 @@ export async function appendExactly(
   const body = new Blob(
     isJson(contentType) ? ["[", new Uint8Array(bytes), "]"] : [new Uint8Array(bytes)],
   );
-  await appendText(name, contentType, body);
+  await appendBody(name, contentType, body);
 }
 
 function pathsOf({ bucket, stream }: StreamName): paths.StreamPaths {

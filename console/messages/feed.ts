@@ -5,9 +5,10 @@
  * @module
  */
 
-import { type Batch, type Stream, UrsulaError } from "../../client/mod.ts";
+import { type Batch, UrsulaError } from "../../client/mod.ts";
 import { connection, needsToken } from "../api/server.ts";
 import {
+  type ExactStream,
   exactStream,
   messagesOf,
   readBetween,
@@ -76,7 +77,7 @@ const NEWS_MS = 5000;
 /** Reads a stream for a page until it is closed. */
 export class Feed {
   readonly #name: StreamName;
-  readonly #stream: Stream<string | Uint8Array>;
+  readonly #stream: ExactStream;
   readonly #start: FeedStart;
   readonly #state: Store<FeedState>;
   readonly #abort = new AbortController();

@@ -4,10 +4,9 @@
  * @module
  */
 
-import { appendText, clientStream, type ShownStream, type StreamName } from "../api/streams.ts";
+import { appendBody, type ShownStream, type StreamName } from "../api/streams.ts";
 import { explainError } from "../ui/problem.tsx";
 import { createStore, type Store } from "../ui/store.ts";
-import { kindOfType } from "./preview.ts";
 
 /** A message that isn't appended yet. */
 export type Draft = string | File;
@@ -94,7 +93,7 @@ export class Outbox {
     if (before.length > 0) return;
     try {
       for (let next; (next = this.drafts.value.sending[0]) !== undefined;) {
-        await append(target, next);
+        await appendBody(target, target.contentType, next);
         this.change({ sending: this.drafts.value.sending.slice(1) });
       }
     } catch (reason) {
@@ -103,12 +102,4 @@ export class Outbox {
       if (this.#isFormEmpty) this.edit(0);
     }
   }
-}
-
-async function append(target: Target, draft: Draft): Promise<void> {
-  const { contentType } = target;
-  if (typeof draft === "string") await appendText(target, contentType, draft);
-  else if (kindOfType(contentType) === "json") {
-    await appendText(target, contentType, await draft.text());
-  } else await clientStream(target).append(draft);
 }

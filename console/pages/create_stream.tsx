@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import { clientStream, readBucketPolicy, streamPath, typedPath } from "../api/streams.ts";
+import { createStream } from "../../client/writing/create.ts";
+import { readBucketPolicy, refOf, streamPath, typedPath } from "../api/streams.ts";
 import { goTo } from "../route.ts";
 import { formatSeconds } from "../text/retention.ts";
 import { useLoaded } from "../ui/loaded.ts";
@@ -25,7 +26,7 @@ export function CreateStream({ bucket, onClose }: { bucket: string; onClose: () 
     ? "Optional."
     : `If empty, the bucket's default applies: ${formatSeconds(policy.default_ttl)}.`;
   const create = async () => {
-    await clientStream({ bucket, stream }).create({
+    await createStream(refOf({ bucket, stream }), {
       contentType,
       ...ttl === "" ? {} : { ttlSeconds: Number(ttl) },
     });

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import { appendText, clientStream, type StreamName } from "../api/streams.ts";
+import { createStream } from "../../client/writing/create.ts";
+import { appendBody, refOf, type StreamName } from "../api/streams.ts";
 import { goTo } from "../route.ts";
 import { explainError, isTransient, Problem } from "../ui/problem.tsx";
 
@@ -19,7 +20,7 @@ export function ExampleButton({ bucket }: { bucket: string }) {
     const name = { bucket, stream: STREAM };
     setBusy(true);
     try {
-      await clientStream(name).create({ contentType: CONTENT_TYPE, ttlSeconds: TTL_S });
+      await createStream(refOf(name), { contentType: CONTENT_TYPE, ttlSeconds: TTL_S });
       tick(name);
       goTo({ page: "stream", ...name, from: "newest" });
     } catch (reason) {
@@ -39,7 +40,7 @@ async function tick(name: StreamName): Promise<void> {
   for (let count = 1; count <= TICKS_MAX; count++) {
     const text = JSON.stringify({ tick: count, time: new Date().toISOString() });
     try {
-      await appendText(name, CONTENT_TYPE, text);
+      await appendBody(name, CONTENT_TYPE, text);
     } catch (reason) {
       // Somebody has closed or deleted it.
       if (!(reason instanceof Error) || !isTransient(reason)) return;

@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { isJson } from "../../client/encoding/content.ts";
-import type { WaitingPage } from "../../client/writing/scheduled.ts";
+import { cancelScheduled, type WaitingPage } from "../../client/writing/scheduled.ts";
 import { sendForJson } from "../api/server.ts";
-import { clientStream, resourcePath, type StreamName } from "../api/streams.ts";
+import { refOf, resourcePath, type StreamName } from "../api/streams.ts";
 import { unescapeJson } from "../text/json.ts";
 import { formatCount, formatTime } from "../text/numbers.ts";
 import { sliceText, visibleLine } from "../text/visible.ts";
@@ -40,7 +40,7 @@ function WaitingList({ name, path }: { name: StreamName; path: string }) {
   const [chosen, setChosen] = useState<Waiting | undefined>(undefined);
   const count = messages.at(-1)?.count ?? 0;
   const cancel = async ({ id }: Waiting) => {
-    const isCancelled = await clientStream(name).cancel({ id });
+    const isCancelled = await cancelScheduled(refOf(name), { id }, {});
     reload();
     if (!isCancelled) {
       throw new Error("the message is no longer scheduled, and may have been delivered");

@@ -6,12 +6,13 @@
 
 import { useState } from "preact/hooks";
 import { toOffset } from "../../client/encoding/offsets.ts";
+import { createStream } from "../../client/writing/create.ts";
 import { formatEventId } from "../../protocol/offset.ts";
 import { formatSize } from "../../protocol/values.ts";
 import {
   appendExactly,
-  clientStream,
   readFrom,
+  refOf,
   type ShownStream,
   streamPath,
   typedPath,
@@ -88,7 +89,7 @@ export function ForkDialog({ name, contentType, message: { offset }, onClose }: 
   const fork = async () => {
     const forkOffset = end ?? await readEnd(new AbortController().signal);
     const forkOf = `${bucket}/${name.stream}`;
-    const isNew = await clientStream({ bucket, stream }).create({
+    const { isNew } = await createStream(refOf({ bucket, stream }), {
       contentType,
       forkOf,
       forkOffset,

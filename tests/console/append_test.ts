@@ -1,6 +1,7 @@
 /** The console's forms while the server is slow. */
 
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import type { Page } from "playwright-core";
 import { eventually } from "../http/expect.ts";
 import { consoleTest, createStream, openConsole, send } from "./console.ts";
@@ -88,4 +89,16 @@ consoleTest("a dialog acts once, on the text that it shows", async ({ url }) => 
   release();
   await page.getByRole("dialog").waitFor({ state: "detached" });
   assert.equal(await send(`${url}/forms/a`), "[1,2]");
+});
+
+consoleTest("a file is appended with its bytes, whatever its type", async ({ url }) => {
+  await createStream(url, "files/a", "application/octet-stream");
+  await using opened = await openConsole(url, "#/buckets/files/a");
+  const { page, press, see } = opened;
+  await see("No messages yet.");
+  await press("Append");
+  const file = { name: "a.png", mimeType: "image/png", buffer: Buffer.of(0xff, 0x00, 0xfe) };
+  await page.getByLabel("Choose a file").setInputFiles(file);
+  await page.locator("form").getByRole("button", { name: "Append" }).click();
+  await page.getByRole("row", { name: "ff 00 fe 3 bytes" }).waitFor();
 });
