@@ -37,7 +37,7 @@ export async function deleteCounted(
   await inParallel(counted, STREAMS_AT_ONCE, async ({ name }) => {
     if (stop.aborted) return;
     const reading = headOf(streamRef(server, name), { signal: options.signal });
-    incarnations.set(name, (await ignoreErrors([403], reading))?.incarnation);
+    incarnations.set(name, (await ignoreErrors([403, 410], reading))?.incarnation);
   });
   const done = await deleteStreams(
     server.forWrites(),

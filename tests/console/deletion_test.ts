@@ -137,6 +137,8 @@ consoleTest("streams that have replaced counted ones stay", async ({ url }) => {
   await using opened = await openConsole(url, "#/buckets/people");
   await begin(opened);
   await opened.see("This deletes 3 streams");
+  // A deleted stream that a fork keeps responds with 410.
+  await new Ursula(url).stream("others/fork").create({ forkOf: "people/kim/b" });
   for (const name of ["a", "b"]) await new Ursula(url).stream(`people/kim/${name}`).delete();
   await create(url, "kim/a", "kim/d");
   await opened.page.getByLabel("Name of the bucket").fill("people");
