@@ -137,6 +137,8 @@ consoleTest("streams that have replaced counted ones stay", async ({ url }) => {
   await using opened = await openConsole(url, "#/buckets/people");
   await begin(opened);
   await opened.see("This deletes 3 streams");
+  // A deleted stream that a fork keeps responds with 410.
+  await new Ursula(url).stream("others/fork").create({ forkOf: "people/kim/b" });
   for (const name of ["a", "b"]) await new Ursula(url).stream(`people/kim/${name}`).delete();
   await create(url, "kim/a", "kim/d");
   await opened.page.getByLabel("Name of the bucket").fill("people");
@@ -144,6 +146,21 @@ consoleTest("streams that have replaced counted ones stay", async ({ url }) => {
   await opened.see("1 stream deleted");
   await opened.see("The bucket stays.");
   assert.deepEqual(await namesAt(url), ["kim/a", "kim/d"]);
+});
+
+consoleTest("a stream that is created again while its deletion is sent stays", async ({ url }) => {
+  await create(url, "kim/a", "kim/b");
+  await using opened = await openConsole(url, "#/buckets/people");
+  const { held, release } = await holdDeletions(opened);
+  await confirm(opened, "kim/", 2);
+  await held;
+  await new Ursula(url).stream("people/kim/a").delete();
+  await create(url, "kim/a");
+  release();
+  await opened.page.getByRole("heading", { name: /deleted$/ }).waitFor();
+  assert.deepEqual(await namesAt(url), ["kim/a"]);
+  await opened.see("1 stream deleted");
+  await opened.see("after the count weren't deleted. 1 stream left, such as people/kim/a.");
 });
 
 consoleTest("Cancel stops a deletion, and says how many streams are gone", async ({ url }) => {
