@@ -57,7 +57,13 @@ export {
 } from "./read_room.ts";
 export type { Completion } from "./completion.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";
-export { KEPT_BYTES_MAX, KeptBytes, RANGE_READ_AGE_MS_MAX, STRETCH_BYTES } from "./range_reads.ts";
+export {
+  KEPT_BYTES_MAX,
+  KeptBytes,
+  RANGE_READ_AGE_MS_MAX,
+  rangeReadError,
+  STRETCH_BYTES,
+} from "./range_reads.ts";
 export type {
   PublishedSnapshot,
   RangeReadBounds,

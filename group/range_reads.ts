@@ -26,7 +26,7 @@ import {
   type TimeEnds,
   type TrimStreams,
 } from "../stream/mod.ts";
-import type { ReadResult } from "./results.ts";
+import type { ReadResult, Unavailable } from "./results.ts";
 
 /** Maximum duration of a range read. Default of `--bootstrap-max-age`. */
 export const RANGE_READ_AGE_MS_MAX = 60 * 60 * 1000;
@@ -100,6 +100,13 @@ export interface Stretch {
 export interface RangeReadBroken {
   /** A human-readable reason. */
   readonly broken: string;
+}
+
+/** Returns the error for a range read that can't go on. */
+export function rangeReadError(failure: RangeReadBroken | Unavailable): Error {
+  return new Error(
+    "broken" in failure ? failure.broken : `cannot read the messages: ${failure.unavailable}`,
+  );
 }
 
 /**

@@ -130,18 +130,26 @@ export const PARTS_TYPE = "multipart/mixed";
  *
  * @param mayCompress whether the client accepts gzip, and `headers` have `Vary` for that
  */
-export async function respondParts(
+export function respondParts(
+  context: SharedContext,
+  key: StreamKey,
+  plan: ReadPlan,
+  headers: HeaderMap,
+  mayCompress = false,
+): Promise<Reply | undefined> {
+  return respondCurrent(context.clock, () => beginParts(context, key, plan, headers, mayCompress));
+}
+
+async function beginParts(
   context: SharedContext,
   key: StreamKey,
   { facts: { incarnation }, from, next: to }: ReadPlan,
   headers: HeaderMap,
-  mayCompress = false,
-): Promise<Reply | undefined> {
+  mayCompress: boolean,
+): Promise<Reply | Unavailable | undefined> {
   const part = { from, to };
   const begun = await context.streams.beginRangeRead({ key, incarnation, part, touch: false });
-  if (!(begun instanceof RangeRead)) {
-    return "unavailable" in begun ? respondFailure(begun) : undefined;
-  }
+  if (!(begun instanceof RangeRead)) return "unavailable" in begun ? begun : undefined;
   const boundary = Buffer.from(context.random.bytes(BOUNDARY_BYTES)).toString("hex");
   headers[CONTENT_TYPE] = `${PARTS_TYPE}; boundary=${boundary}`;
   headers[CACHE_CONTROL] = "no-store";

@@ -322,7 +322,8 @@ Deno.test("bootstrap() ends without the last boundary if an object can't be read
     const { node, rest } = await begun(true);
     const before = node.store.askedTo("get").length;
     node.store.fail("get", kind);
-    await assert.rejects(rest(), /cannot read the data that the bootstrap needs/);
+    const cause = kind === "unavailable" ? "cold_unavailable" : "cold_damaged";
+    await assert.rejects(rest(), { message: `cannot read the messages: ${cause}` });
     assert.ok(node.store.askedTo("get").length - before >= (kind === "unavailable" ? 3 : 1));
     assert.match(node.lines.join(), /ended a bootstrap of a stream in group \d early: cold_/);
     const facts = await node.clock.until(node.runtime.shards());
@@ -348,6 +349,77 @@ Deno.test("bootstrap() returns 503 if the snapshot can't be read", async () => {
   node.store.fail("get", "unavailable");
   assert.equal((await node.ask("GET", "/demo/a/bootstrap", undefined, {})).status, 503);
   assert.ok(node.groups.every(({ rangeReads }) => [...rangeReads.keys()].length === 0));
+  await node.close();
+});
+
+const PARTS = { accept: "multipart/mixed" };
+const SINCE_EVER = "since=1970-01-01T00:00:00Z";
+
+Deno.test("a multipart response has the status of a plain read if its first messages fail", async () => {
+  const node = await given(), { outgoing } = node.plane.context, others = outgoing.holding();
+  await node.make("demo/a", ["one", "two"]);
+  await node.make("demo/saved", ["one", "two"]);
+  await node.publish("demo/saved", 3, "state");
+  // This caches the snapshot, so that only the messages after it fail.
+  await partsAt(node, "demo/saved");
+  for (const key of ["demo/a", "demo/saved"]) await node.flush(key);
+  const paths = ["a?last=2", `a?${SINCE_EVER}`, "a/bootstrap", "a/copy/-1"];
+  const faults = [
+    ["unavailable", 503, "cold_unavailable"],
+    ["corrupt", 500, "cold_damaged"],
+  ] as const;
+  // This caches where the messages end, so that the plans need no store.
+  for (const path of paths) {
+    await bodyOf(node, await node.ask("GET", `/demo/${path}`, undefined, PARTS));
+  }
+  for (const [kind, status, code] of faults) {
+    node.store.recover();
+    node.store.fail("get", kind);
+    for (const taken of [0, outgoing.bytesMax]) {
+      others.set(taken);
+      const before = outgoing.bytes;
+      for (const path of taken === 0 ? [...paths, "saved/bootstrap"] : paths) {
+        for (const encoding of ["identity", "gzip"]) {
+          const headers = { ...PARTS, "accept-encoding": encoding };
+          const response = await node.ask("GET", `/demo/${path}`, undefined, headers);
+          assert.equal(response.status, status, `${path} ${encoding} ${taken}`);
+          assert.equal((await response.json()).error.code, code);
+        }
+      }
+      assert.equal(outgoing.bytes, before);
+    }
+  }
+  assert.ok(node.groups.every(({ rangeReads }) => rangeReads.sessions.size === 0));
+  assert.deepEqual(node.errors, []);
+  await node.close();
+});
+
+Deno.test("a multipart response is 404 if its stream is deleted before its first messages", async () => {
+  for (const path of ["/demo/a?last=1", "/demo/a/bootstrap"]) {
+    const node = await given(), { streams } = node.plane.context;
+    await node.make("demo/a", ["one"]);
+    const begin = streams.beginRangeRead.bind(streams);
+    streams.beginRangeRead = async (request) => {
+      const begun = await begin(request);
+      await streams.delete({ type: "delete", key: request.key });
+      return begun;
+    };
+    assert.equal((await node.ask("GET", path, undefined, PARTS)).status, 404, path);
+    await node.close();
+  }
+});
+
+Deno.test("HEAD is 503 if it can't search cold data, and still describes the stream", async () => {
+  const node = await given();
+  await node.make("demo/a", ["one", "two"]);
+  await node.flush("demo/a");
+  node.store.fail("get", "unavailable");
+  const statusOf = async (query: string) =>
+    (await node.ask("HEAD", `/demo/a?${query}`, undefined, {})).status;
+  assert.equal(await statusOf("last=1"), 503);
+  for (const query of ["", "offset=now", "offset=-1&max_bytes=1"]) {
+    assert.equal(await statusOf(query), 200, query);
+  }
   await node.close();
 });
 

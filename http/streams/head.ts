@@ -1,3 +1,4 @@
+import type { Unavailable } from "../../group/mod.ts";
 import {
   CACHE_CONTROL,
   CONTENT_TYPE,
@@ -86,6 +87,7 @@ export async function head(
   }
   const found = await measure(context, request, route, params, result.plan);
   if (found === undefined) return respond(200, headers);
+  if ("unavailable" in found) return respondFailure(found);
   if (params.since === undefined) {
     const etag = headers[ETAG] = etagOf(found, params);
     if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
@@ -104,7 +106,8 @@ export async function head(
 
 /**
  * Plans the response that `GET` would return now. Returns undefined if there is no such data, or
- * if the response would only be valid at this moment.
+ * if the response would only be valid at this moment. Only a search with `last` or `since` can be
+ * unavailable, because its result is what the request asks for.
  */
 async function measure(
   { streams }: SharedContext,
@@ -112,7 +115,7 @@ async function measure(
   { key }: Route,
   params: ReadParams,
   { facts, snapshot }: ReadPlan,
-): Promise<ReadPlan | undefined> {
+): Promise<ReadPlan | Unavailable | undefined> {
   if (params.live !== undefined || wantsParts(params, headers)) return undefined;
   const { maxBytes } = params;
   const { incarnation } = facts;
@@ -120,6 +123,7 @@ async function measure(
   if (mustReportStart(params)) {
     const { from, since, last } = params;
     const found = await streams.read({ ...asked, from, isOffset: true, last, since });
+    if ("unavailable" in found) return found;
     return "plan" in found ? replyPlanOf(found.plan, params) : undefined;
   }
   if (params.from === "now") return undefined;

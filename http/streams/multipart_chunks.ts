@@ -1,4 +1,10 @@
-import { type Stretch, STRETCH_BYTES } from "../../group/mod.ts";
+import {
+  rangeReadError,
+  type Stretch,
+  STRETCH_BYTES,
+  SUPERSEDED,
+  type Unavailable,
+} from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { RangeRead } from "../../node/streams/streams.ts";
 import { joinBytes } from "../../stream/mod.ts";
@@ -77,18 +83,42 @@ export class MultipartChunks {
     this.#renewedMs = clock.monotonicMs();
   }
 
-  /** Creates the response, whose body renews the range read until it ends. Call this once. */
-  async respond(headers: HeaderMap, acceptsGzip: boolean): Promise<Reply> {
+  /**
+   * Creates the response, whose body renews the range read until it ends. Call this once. After
+   * {@linkcode SUPERSEDED}, a new range read finds out what has happened to the stream.
+   */
+  async respond(headers: HeaderMap, acceptsGzip: boolean): Promise<Reply | Unavailable> {
+    const failure = await this.#fetchFirst().catch((reason) => {
+      this.#end();
+      throw reason;
+    });
+    if (failure !== undefined) {
+      this.#end();
+      return failure;
+    }
     const pieces = this.#snapshot?.pieces;
     const isCompressed = pieces instanceof SnapshotSegments ||
       (acceptsGzip && await this.#messagesCompress());
-    if (pieces === undefined) this.#prefetch();
     if (!isCompressed) {
       const body = await this.#isShort() ? await this.#whole() : this.#body(() => this.#next());
       return respond(200, headers, body);
     }
     markGzip(headers);
     return respond(200, headers, this.#body(gzipPieces(() => this.#nextSegment())));
+  }
+
+  /**
+   * Fetches the first messages, while a failure can still have an error status. A long snapshot
+   * doesn't wait for them, nor does any snapshot while memory is short.
+   */
+  async #fetchFirst(): Promise<Unavailable | undefined> {
+    const snapshotBytes = this.#snapshot?.length ?? 0;
+    if (this.#bytesLeft === 0 || snapshotBytes > PIECE_BYTES) return undefined;
+    if (snapshotBytes === 0) this.#ahead = this.#fetch();
+    else this.#prefetch();
+    const first = await this.#ahead;
+    if (first === undefined || "bytes" in first) return undefined;
+    return "broken" in first ? SUPERSEDED : first;
   }
 
   /** Guesses from the first stretch whether compressing only the messages is worth it. */
@@ -200,11 +230,7 @@ export class MultipartChunks {
   async #nextStretch(): Promise<void> {
     const next = await (this.#ahead ?? this.#fetch());
     this.#ahead = undefined;
-    if (!("bytes" in next)) {
-      throw new Error(
-        "broken" in next ? next.broken : `cannot read the messages: ${next.unavailable}`,
-      );
-    }
+    if (!("bytes" in next)) throw rangeReadError(next);
     this.#parts.setStretch(next);
     this.#fetched.set(0);
     this.#stretchBytes = footprintOf(next);

@@ -1,4 +1,4 @@
-import { isSuperseded, type Unavailable } from "../../group/mod.ts";
+import { isSuperseded, isUnavailable, type Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { retryWhile } from "../../node/routing/retry.ts";
 import type { ObjectName, StreamFacts, StreamKey } from "../../stream/mod.ts";
@@ -61,15 +61,15 @@ export function unreadable({ unavailable }: Unavailable): Error {
 }
 
 /**
- * Responds with a snapshot. A small one is gone as soon as a newer one replaces it, so `attempt` is
- * repeated if that happens between its lookup and its first piece.
+ * Responds with data that can vanish between its lookup and its first piece, and repeats `attempt`
+ * if it does. For example, a small snapshot is gone as soon as a newer one replaces it.
  */
-export async function respondCurrent(
+export async function respondCurrent<R extends Reply | undefined>(
   clock: Clock,
-  attempt: () => Promise<Reply | Unavailable>,
-): Promise<Reply> {
-  const result = await retryWhile(clock, attempt, isSuperseded);
-  return "unavailable" in result ? respondFailure(result) : result;
+  attempt: () => Promise<R | Unavailable>,
+): Promise<R | Reply> {
+  const result = await retryWhile(clock, attempt, (found) => isSuperseded(found ?? {}));
+  return result !== undefined && isUnavailable(result) ? respondFailure(result) : result;
 }
 
 /**

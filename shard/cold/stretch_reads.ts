@@ -4,6 +4,7 @@ import type {
   RangeReadBroken,
   Stretch,
   StretchPlan,
+  Unavailable,
 } from "../../group/mod.ts";
 import { type Clock, inParallel, type LogLine, pause } from "../../io/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
@@ -60,9 +61,10 @@ export class StretchReads {
 
   /**
    * Returns the next stretch of a range read in a new buffer. Each stretch counts as one cold read,
-   * which ends when the data is fetched, however long the client takes to receive it.
+   * which ends when the data is fetched, however long the client takes to receive it. A stretch
+   * that is unavailable ends the range read.
    */
-  next(group: Group, id: number): MaybePromise<Stretch | RangeReadBroken> {
+  next(group: Group, id: number): MaybePromise<Stretch | RangeReadBroken | Unavailable> {
     let coldBytes = 0;
     let waits = false;
     let acquired: Semaphore | undefined;
@@ -94,7 +96,7 @@ export class StretchReads {
   complete(
     group: number,
     { plan, isLast }: PlannedStretch,
-  ): MaybePromise<Stretch | RangeReadBroken> {
+  ): MaybePromise<Stretch | RangeReadBroken | Unavailable> {
     const session: AbortableRangeRead = {
       broken: undefined,
       abort(reason) {
@@ -118,7 +120,7 @@ export class StretchReads {
     coldBytes: number,
     acquired: Semaphore | undefined,
     begin: () => PartialStretch | RangeReadBroken,
-  ): Promise<Stretch | RangeReadBroken> {
+  ): Promise<Stretch | RangeReadBroken | Unavailable> {
     const reads = this.#reads;
     if (reads === undefined) throw new Error("invariant: cold objects have a store");
     const found = await reads.runLimited(coldBytes, acquired, async (signal) => {
@@ -128,12 +130,13 @@ export class StretchReads {
       return stretchOf(begun);
     });
     if (!("unavailable" in found)) return found;
+    if (session.broken !== undefined) return { broken: session.broken };
     const reason = found.unavailable;
-    if (session.broken === undefined && reason !== "stopping") {
+    if (reason !== "stopping") {
       this.#log(`ended a bootstrap of a stream in group ${group} early: ${reason}`, "warn");
     }
     session.abort("cannot read the data that the bootstrap needs");
-    return { broken: session.broken ?? "" };
+    return found;
   }
 
   /** Reads the pieces that are in objects. */
