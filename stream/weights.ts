@@ -24,6 +24,8 @@ const QUEUE_BYTES = 1_750;
 export const LETTER_BYTES = 230;
 const DISCARD_BYTES = 90;
 const RETRY_BYTES = 70;
+/** Memory for a failed retry with the longest error. */
+const RETRY_FAILURE_BYTES = 530;
 const RISK_BYTES = 160;
 const LINK_BYTES = 200;
 const LEASE_BYTES = 400;
@@ -109,10 +111,11 @@ export function weighPositions({ cursors, held, deleted, cut, atRisk, queue }: C
 }
 
 function weighLetters(letters: Letters): number {
-  const { open, adopted, discarded, openCount, retriedCount, adoptedCount } = letters;
+  const { open, adopted, discarded, failures, openCount, retriedCount, adoptedCount } = letters;
   return (open.size + adopted.size) * MAP_BYTES + openCount * LETTER_BYTES +
     retriedCount * RETRY_BYTES + adoptedCount * ENTRY_BYTES +
-    (discarded === undefined ? 0 : MAP_BYTES + discarded.size * DISCARD_BYTES);
+    (discarded === undefined ? 0 : MAP_BYTES + discarded.size * DISCARD_BYTES) +
+    (failures === undefined ? 0 : MAP_BYTES + failures.size * RETRY_FAILURE_BYTES);
 }
 
 function weighLoss(loss: Loss | undefined): number {

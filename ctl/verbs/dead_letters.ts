@@ -28,17 +28,28 @@ export async function failed(context: Context, id: string, options: LetterOption
     // API, which returns the dead letters without their messages.
     for await (const { letter } of lettersOf(context, id, options)) {
       await screen.result(letter);
-      await screen.line(`${letter.id} ${statusOf(letter)} ${letter.stream}: ${letter.error}`);
+      await screen.line(`${letter.id} ${statusOf(letter)} ${letter.stream}: ${errorsOf(letter)}`);
     }
     return;
   }
-  for await (const event of (await context.streams()).subscription(id).failed({ from })) {
-    const { stream, message, error } = event;
+  for await (const found of (await context.streams()).subscription(id).failed({ from })) {
+    const { retryError, retryFailedAt, ...rest } = found, { stream, message } = rest;
+    const event = {
+      ...rest,
+      retry_error: retryError,
+      retry_failed_at: retryFailedAt?.toISOString(),
+    };
     const text = message instanceof Uint8Array ? new TextDecoder().decode(message) : undefined;
     await screen.result({ ...event, message: text ?? message });
     const shown = message === undefined ? "(deleted)" : text ?? JSON.stringify(message);
-    await screen.line(`${event.id} ${statusOf(event)} ${stream}: ${error}: ${shown}`);
+    await screen.line(`${event.id} ${statusOf(event)} ${stream}: ${errorsOf(event)}: ${shown}`);
   }
+}
+
+function errorsOf(letter: Pick<DeadLetter, "error" | "retry_error" | "retry_failed_at">): string {
+  const { error, retry_error, retry_failed_at } = letter;
+  if (retry_failed_at === undefined) return error;
+  return `${error}; the last retry failed at ${retry_failed_at}: ${retry_error}`;
 }
 
 /** Redelivers dead letters to workers. */

@@ -40,7 +40,11 @@ import { DURATION_SECONDS_MAX } from "../../protocol/values.ts";
 import { APPEND_WAIT_MS_MAX } from "../../shard/load/admission.ts";
 import { MODULE_BYTES_MAX as ALL_MODULES_BYTES_MAX } from "../../stream/folds/folds.ts";
 import { JSON_DEPTH_MAX } from "../../stream/hot/json.ts";
-import { DISCARDS_MAX } from "../../stream/subscriptions/letters.ts";
+import {
+  DISCARDS_MAX,
+  RETRY_ERROR_LENGTH_MAX,
+  RETRY_FAILURES_MAX,
+} from "../../stream/subscriptions/letters.ts";
 import { PATTERN_LENGTH_MAX } from "../../stream/subscriptions/pattern.ts";
 import { LINKS_MAX, SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { INPUTS_PER_STREAM_MAX } from "../../stream/write/inputs.ts";
@@ -149,6 +153,10 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Streams per webhook or claim": count(STREAMS_PER_WAKE_MAX),
     "Size of the list of streams in a webhook's body": size(WEBHOOK_STREAMS_BYTES_MAX),
     "Dead letters marked as discarded, per subscription and Raft group": count(DISCARDS_MAX),
+    "Dead letters with the error of a failed retry, per subscription and Raft group": count(
+      RETRY_FAILURES_MAX,
+    ),
+    "Characters of that error": count(RETRY_ERROR_LENGTH_MAX),
     "Concurrent workers per subscription": count(CONCURRENCY_MAX),
     "Attempts per event (`max_attempts`)": count(ATTEMPTS_MAX),
     "Lease duration": `${time(LEASE_MS.min)} to ${time(LEASE_MS.max)}`,

@@ -107,6 +107,27 @@ Deno.test("each letter has the time of its failure, also among other messages", 
   assert.deepEqual(times.map((ms) => Math.round((beforeMs - ms) / 10_000) || 0), [6, 6, 0]);
 });
 
+Deno.test("an open letter has the error and time of its last failed retry", async () => {
+  await using node = await given();
+  const failsWith = async (error: string) => {
+    await node.clock.run(60_000);
+    await node.retryOne(1);
+    const atMs = node.clock.wallMs();
+    await (await node.claim())?.end({ acks: [], failed: { error } });
+    return atMs;
+  };
+  const [first, second] = await node.letters();
+  await failsWith("one");
+  const atMs = await failsWith("two");
+  const [same, { retry_error, retry_failed_at = "", ...rest } = assert.fail()] = await node
+    .letters();
+  assert.deepEqual([same, rest, retry_error], [first, second, "two"]);
+  assert.ok(Math.abs(Date.parse(retry_failed_at) - atMs) < 1_000, retry_failed_at);
+  await node.discard(1);
+  await node.retry({ replay: true });
+  assert.equal((await node.letters())[1]?.retry_error, undefined);
+});
+
 Deno.test("forged letters neither break the list nor run an event early", async () => {
   await using node = await given();
   const [first, last] = await node.json("GET", DEAD);

@@ -17,6 +17,7 @@ import {
 import type { GroupAccess } from "../../shard/mod.ts";
 import {
   type LetterEvent,
+  type LetterFailure,
   type LetterLocation,
   type LetterState,
   offsetAt,
@@ -68,6 +69,7 @@ export interface GroupLetters {
   /** The events with their current incarnations and offsets, which a restore or copy changes. */
   readonly events: readonly LetterEvent[];
   readonly discarded?: readonly boolean[] | undefined;
+  readonly failures?: readonly LetterFailure[] | undefined;
 }
 
 /**
@@ -102,6 +104,16 @@ export async function listLetters(
       )
     ),
   );
+  const retries = new Map(
+    groups.flatMap(({ letters, failures = [] }) =>
+      failures.map(({ index, error, atMs }) =>
+        [letters[index], {
+          retry_error: error,
+          retry_failed_at: new Date(atMs).toISOString(),
+        }] as const
+      )
+    ),
+  );
   const letters = page.letters.map((letter): DeadLetter => {
     const { state = "gone", event: { incarnation, from, until } = letter.event, isDiscarded } =
       found.get(letter) ?? {};
@@ -115,6 +127,7 @@ export async function listLetters(
       ...status === "resolved" && isDiscarded && { discarded: true },
       retryable: state === "open" || state === "resolved",
       failed_at: failedMs ? new Date(failedMs).toISOString() : null,
+      ...status === "open" && retries.get(letter),
     };
   });
   return { letters, next_offset: formatOffset(page.end.offset), more: page.more };
@@ -196,8 +209,8 @@ async function askGroup(
   if (result.letters === undefined) {
     throw new Error("invariant: a group reports the letters asked for");
   }
-  const { states, events, discarded } = result.letters;
-  return { group, letters, states, events, discarded };
+  const { states, events, discarded, failures } = result.letters;
+  return { group, letters, states, events, discarded, failures };
 }
 
 /**

@@ -466,6 +466,10 @@ export const RECORDS = {
   // Since command version 25.
   /** Keys of the streams in which the preceding cursor set lacks the beginning. */
   cutStreams: record(59, { rows: values(300, text) }),
+  /** The last failed retries of the preceding cursor set's open dead letters, oldest first. */
+  retryFailures: record(60, {
+    rows: rows(100, { key: text, to: number, error: text, atMs: number }),
+  }),
 };
 
 type Records = typeof RECORDS;

@@ -152,6 +152,21 @@ function withCut(): Script {
   return script;
 }
 
+/** Returns a dead letter whose retry has failed. */
+function withFailedRetry(): Script {
+  const script = withFailures({ concurrency: 2, maxAttempts: 1, deadLetters: "work/k" });
+  script.run(`use ${SINCE.retryFailures}`);
+  const key = "demo/a", incarnation = script.state.streams.get(key)?.incarnation ?? "";
+  const place = { incarnation: "letters", offset: 9 }, claim = { ...ALL, generation: 3 };
+  script.apply({ type: "give_up", ...ALL, key, incarnation, from: 0, to: 1, place });
+  const events = [{ key, incarnation, from: 0, until: 1, isTracked: true }];
+  script.apply({ type: "change_letters", ...ALL, action: "retry", place, events });
+  script.apply({ type: "offer_streams", ...claim, limit: 1 });
+  script.apply({ type: "ack", ...claim, end: { as: "failed", error: "again" }, acks: [] });
+  assert.equal(script.state.cursorSets.get(ALL.id)?.queue?.letters.failures?.size, 1);
+  return script;
+}
+
 /** Returns the states of `testdata/` and a few others, each also after a recovery. */
 async function fixedStates(): Promise<GroupState[]> {
   const states = [0, 1, 2, 3, 4, 5, 6, 7, 8].map((release) => {
@@ -160,7 +175,7 @@ async function fixedStates(): Promise<GroupState[]> {
     return state;
   });
   states.push(withFailures({ concurrency: 2, maxAttempts: 1, deadLetters: "work/k" }).state);
-  states.push(withPolicy().state, withPending().state, withCut().state);
+  states.push(withPolicy().state, withPending().state, withCut().state, withFailedRetry().state);
   return [...states, ...await Promise.all(states.map(recovered))];
 }
 

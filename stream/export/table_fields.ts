@@ -23,7 +23,7 @@ import type { Placement } from "../placement.ts";
 import type { FoldProgress } from "../stream.ts";
 import type { Backfill, Cursor, CursorSet, Hold, Risk } from "../subscriptions/cursor_set.ts";
 import type { CursorTable } from "../subscriptions/cursor_table.ts";
-import type { Letters, OpenLetter } from "../subscriptions/letters.ts";
+import type { Letters, OpenLetter, RetryFailure } from "../subscriptions/letters.ts";
 import type { FailureState, Queue, Retry } from "../subscriptions/queue.ts";
 import type { Lease, Subscription, SubscriptionTable } from "../subscriptions/subscriptions.ts";
 import type { Bucket, BucketIntent, BucketTable, Tombstone } from "../write/buckets.ts";
@@ -228,7 +228,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     retries: inRecords("retries"),
     failed: inRecords("failedEvents"),
     failedCount: GETTER,
-    letters: inRecords("openLetters", "adoptedLetters", "discardedLetters"),
+    letters: inRecords("openLetters", "adoptedLetters", "discardedLetters", "retryFailures"),
     free: derived("from the cursors, in their order"),
     claims: derived("from the cursors"),
     lost: derived("from the cursors and troubles"),
@@ -243,10 +243,12 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     open: inRecords("openLetters"),
     adopted: inRecords("adoptedLetters"),
     discarded: inRecords("discardedLetters"),
+    failures: inRecords("retryFailures"),
     openCount: COUNTED,
     retriedCount: COUNTED,
     adoptedCount: COUNTED,
   } satisfies Rest<Letters>,
   OpenLetter: { place: inRecords("openLetters") } satisfies Rest<OpenLetter, RowOf<"openLetters">>,
+  RetryFailure: {} satisfies Rest<RetryFailure, RowOf<"retryFailures">>,
   Risk: {} satisfies Rest<Risk, RowOf<"risks">>,
 };

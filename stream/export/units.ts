@@ -127,6 +127,7 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   groupLosses: UNNEEDED,
   holds: SUBSCRIPTIONS,
   cutStreams: UNNEEDED,
+  retryFailures: UNNEEDED,
   transfer: UNNEEDED,
   tables: { labels: () => [LABELS.head] },
   deletedStreams: { labels: () => [LABELS.head] },

@@ -56,6 +56,7 @@ export function* subscriptionItems(
     yield* recordsOf("risks", {}, risksOf(cursorSet));
     yield* recordsOf("holds", {}, holdsOf(cursorSet));
     yield* recordsOf("cutStreams", {}, cursorSet.cut ?? []);
+    yield* recordsOf("retryFailures", {}, retryFailuresOf(cursorSet));
   }
   for (const [id, { revision, stampMs }] of cursorSets.gone()) {
     yield recordOf("closedCursorSet", { id, revision, stampMs });
@@ -129,6 +130,10 @@ function* openLettersOf({ queue }: CursorSet) {
   }
 }
 
+function* retryFailuresOf({ queue }: CursorSet) {
+  for (const [{ to }, failure] of queue?.letters.failures ?? []) yield { to, ...failure };
+}
+
 function* adoptedLettersOf({ queue }: CursorSet) {
   for (const [{ key }, ends] of queue?.letters.adopted ?? []) {
     for (const to of ends) yield { key, to };
@@ -159,6 +164,7 @@ type OfCursorSet =
   | "openLetters"
   | "adoptedLetters"
   | "discardedLetters"
+  | "retryFailures"
   | "risks"
   | "cutStreams"
   | "holds"
@@ -176,6 +182,7 @@ export class SubscriptionReader {
   readonly #retries: [Queue | undefined, StreamKey, Retry][] = [];
   readonly #failed: [Queue | undefined, StreamKey, number][] = [];
   readonly #letters: [Queue | undefined, StreamKey, OpenLetter][] = [];
+  readonly #failures: [Queue | undefined, RowOf<"retryFailures">][] = [];
   readonly #adopted: [Queue | undefined, StreamKey, number][] = [];
 
   constructor(state: GroupData) {
@@ -249,6 +256,9 @@ export class SubscriptionReader {
           this.#letters.push([cursorSet?.queue, key, letter]);
         }
       },
+      retryFailures: ({ rows }) => {
+        for (const row of rows) this.#failures.push([cursorSet?.queue, row]);
+      },
       adoptedLetters: ({ rows }) => {
         for (const { key, to } of rows) this.#adopted.push([cursorSet?.queue, key, to]);
       },
@@ -293,6 +303,10 @@ export class SubscriptionReader {
     for (const [queue, key, letter] of this.#letters) {
       const stream = streams.get(key);
       if (stream !== undefined) queue?.letters.add(stream, letter);
+    }
+    for (const [queue, { key, to, error, atMs }] of this.#failures) {
+      const stream = streams.get(key), letter = stream && queue?.letters.get(stream, to);
+      if (stream && letter) queue?.letters.setFailure(letter, { key: stream.key, error, atMs });
     }
     for (const [queue, key, to] of this.#adopted) {
       const stream = streams.get(key);

@@ -16,6 +16,7 @@ import { copyText } from "../text.ts";
 import type { CursorSet } from "./cursor_set.ts";
 import { beginningFor } from "./cursor_table.ts";
 import type { LetterState } from "./letter_states.ts";
+import type { Letters } from "./letters.ts";
 import { addLoss } from "./losses.ts";
 import { keepRetries, queueRetry } from "./retries.ts";
 
@@ -24,6 +25,14 @@ import { keepRetries, queueRetry } from "./retries.ts";
  * linear search for each dead letter.
  */
 type RetryEnds = Map<Stream, Set<number>>;
+
+/** Why the last retry of a dead letter has failed, and when, in group time. */
+export interface LetterFailure {
+  /** The letter's index among those that were asked for. */
+  readonly index: number;
+  readonly error: string;
+  readonly atMs: number;
+}
 
 /**
  * Returns the state of each dead letter, and the event that it refers to. If the event's stream has
@@ -38,6 +47,8 @@ export function letterStates(
   readonly events: LetterEvent[];
   /** For each letter, whether it was discarded. Absent if the group remembers no discard. */
   readonly discarded?: boolean[];
+  /** The last failed retries of open letters. Absent if the group remembers none. */
+  readonly failures?: LetterFailure[];
 } {
   const events = named.map((event) => inCopy(state.streams.get(event.key), event));
   const cursorSet = state.cursorSets.get(id), ends: RetryEnds = new Map();
@@ -46,7 +57,22 @@ export function letterStates(
     states: events.map((event) => cursorSet ? stateOf(state, cursorSet, event, ends) : "gone"),
     events,
     ...letters?.discarded && { discarded: events.map((event) => letters.isDiscarded(event)) },
+    ...letters?.failures && { failures: failuresOf(state, letters, events) },
   };
+}
+
+function failuresOf(
+  { streams }: GroupData,
+  letters: Letters,
+  events: readonly LetterEvent[],
+): LetterFailure[] {
+  return events.flatMap(({ key, incarnation, until }, index) => {
+    const stream = streams.get(key);
+    if (stream?.incarnation !== incarnation) return [];
+    const letter = letters.get(stream, positionAt(stream.gaps, until));
+    const failure = letter && letters.failures?.get(letter);
+    return failure === undefined ? [] : [{ index, error: failure.error, atMs: failure.atMs }];
+  });
 }
 
 /**

@@ -11,6 +11,7 @@
 import type { LetterEvent, LetterLocation } from "../commands.ts";
 import type { Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
+import type { StreamKey } from "../types.ts";
 
 /**
  * A fold that trims its stream keeps an event with an unresolved dead letter for this long, in ms
@@ -20,6 +21,23 @@ export const LETTER_RETENTION_MS: number = 7 * 24 * 3_600_000;
 
 /** How many discarded letters a subscription remembers in each group. */
 export const DISCARDS_MAX = 1_000;
+
+/**
+ * How many failed retries a subscription remembers in each group. Neither a retry nor its result
+ * may be refused for lack of memory, so only this bounds them.
+ */
+export const RETRY_FAILURES_MAX = 1_000;
+/** The error of a failed retry is shortened to this many characters. */
+export const RETRY_ERROR_LENGTH_MAX = 200;
+
+/** Why the last retry of an open dead letter has failed. */
+export interface RetryFailure {
+  /** The stream of its event. */
+  readonly key: StreamKey;
+  readonly error: string;
+  /** In group time. */
+  readonly atMs: number;
+}
 
 /** An event whose dead letter is open, which means that it hasn't been resolved yet. */
 export interface OpenLetter {
@@ -47,6 +65,11 @@ export class Letters {
    * streams can be parked.
    */
   discarded: Set<string> | undefined = undefined;
+  /**
+   * The open letters whose retries have failed last, oldest first. An error can quote its event, so
+   * it ends with its letter. Since command version 25.
+   */
+  failures: Map<OpenLetter, RetryFailure> | undefined = undefined;
   openCount = 0;
   retriedCount = 0;
   adoptedCount = 0;
@@ -75,10 +98,20 @@ export class Letters {
     letter.isRetried = isRetried;
   }
 
+  /** Replaces what is known about the last failed retry of an open letter. */
+  setFailure(letter: OpenLetter, { key, error, atMs }: RetryFailure): void {
+    const failures = this.failures ??= new Map();
+    failures.delete(letter);
+    failures.set(letter, { key, error: copyText(shortened(error)), atMs });
+    const [oldest = letter] = failures.keys();
+    if (failures.size > RETRY_FAILURES_MAX) failures.delete(oldest);
+  }
+
   resolve(stream: Stream, to: number): void {
     const letters = this.open.get(stream), letter = letters?.get(to);
     if (letters === undefined || letter === undefined) return;
     this.setRetried(letter, false);
+    if (this.failures?.delete(letter) && this.failures.size === 0) this.failures = undefined;
     this.openCount--;
     letters.delete(to);
     if (letters.size === 0) this.open.delete(stream);
@@ -141,6 +174,12 @@ export class Letters {
     }
     return first;
   }
+}
+
+function shortened(error: string): string {
+  if (error.length <= RETRY_ERROR_LENGTH_MAX) return error;
+  // Don't keep half of a surrogate pair.
+  return `${error.slice(0, RETRY_ERROR_LENGTH_MAX - 1).replace(/[\ud800-\udbff]$/, "")}…`;
 }
 
 function nameOf({ incarnation, until }: LetterEvent): string {

@@ -6,7 +6,7 @@ import { GroupState } from "../state.ts";
 import type { CursorSet } from "./cursor_set.ts";
 import { type LetterAction, letterStates } from "./letter_commands.ts";
 import type { LetterState } from "./letter_states.ts";
-import { DISCARDS_MAX } from "./letters.ts";
+import { DISCARDS_MAX, RETRY_ERROR_LENGTH_MAX, RETRY_FAILURES_MAX } from "./letters.ts";
 
 const GROUP = { group: 0, formation: "f0000000" };
 const OWN = { id: "/bot", version: 1 };
@@ -50,6 +50,12 @@ class Given {
 
   get states(): LetterState[] {
     return letterStates(this.state, OWN.id, this.letters).states;
+  }
+
+  /** The errors of the failed retries that the group reports, by the index of their letters. */
+  get retryErrors(): [number, string][] {
+    const { failures = [] } = letterStates(this.state, OWN.id, this.letters);
+    return failures.map(({ index, error }) => [index, error]);
   }
 
   run(command: Command): void {
@@ -194,4 +200,56 @@ Deno.test("discarding a retry doesn't end the pause of a later event", () => {
   given.change("retry");
   given.change("discard");
   assert.equal(given.cursorSet.queue?.free.size, 0);
+});
+
+Deno.test("a failed retry is only remembered from command version 25 on", async () => {
+  const given = new Given(SINCE.retryFailures - 1, 1);
+  given.giveUp(0);
+  const failsWith = (error: string) => {
+    given.change("retry");
+    given.work(0, { as: "failed", error });
+  };
+  failsWith("early");
+  assert.deepEqual(given.retryErrors, []);
+  given.run({ type: "use_version", version: SINCE.retryFailures });
+  const start = "x".repeat(RETRY_ERROR_LENGTH_MAX - 2);
+  failsWith(`${start}😀 and more`);
+  await given.restart();
+  assert.deepEqual(given.retryErrors, [[0, `${start}…`]]);
+  const other = { ...given.letters[0] ?? assert.fail(), incarnation: "other" };
+  assert.deepEqual(letterStates(given.state, OWN.id, [other]).failures, []);
+});
+
+Deno.test("the error of a retry ends with its letter, its event or its stream", () => {
+  const ends: ((given: Given) => void)[] = [
+    (given) => given.change("discard"),
+    (given) => given.change("forget"),
+    (given) => (given.change("retry"), given.work(1)),
+    (given) => given.run({ type: "trim", cuts: [{ ...given.stream, to: 1 }] }),
+    (given) => given.run({ type: "delete", key: KEY }),
+  ];
+  for (const end of ends) {
+    const given = new Given(SINCE.retryFailures, 1);
+    given.giveUp(0);
+    given.change("retry");
+    given.work(0, { as: "failed", error: "personal" });
+    assert.deepEqual(given.retryErrors, [[0, "personal"]]);
+    end(given);
+    assert.equal(given.cursorSet.queue?.letters.failures, undefined, String(end));
+  }
+});
+
+Deno.test("only the most recent failed retries are remembered, also after a restart", async () => {
+  const given = new Given(SINCE.retryFailures, RETRY_FAILURES_MAX + 1);
+  const fail = (at: number) => {
+    given.change("retry", given.letters.slice(at, at + 1));
+    given.work(0, { as: "failed", error: String(at) });
+  };
+  for (let from = 0; from <= RETRY_FAILURES_MAX; from++) given.giveUp(from);
+  for (let at = 0; at < RETRY_FAILURES_MAX; at++) fail(at);
+  fail(0);
+  await given.restart();
+  fail(RETRY_FAILURES_MAX);
+  assert.equal(given.retryErrors.length, RETRY_FAILURES_MAX);
+  assert.deepEqual(given.retryErrors.slice(0, 2), [[0, "0"], [2, "2"]]);
 });

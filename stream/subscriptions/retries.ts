@@ -117,19 +117,20 @@ export function ackRetry(
   const retries = queue.retries.get(stream) ?? [];
   retries.splice(retries.indexOf(retry), 1);
   if (retries.length === 0) queue.retries.delete(stream);
-  noteResult(state, queue, stream, retry);
+  noteResult(state, queue, stream, retry, end);
   return !isDone;
 }
 
 /**
  * Updates an event's dead letter after a retry has ended. The dead letter is resolved if the whole
- * event was processed, and otherwise stays unresolved.
+ * event was processed, and otherwise stays unresolved, with the new error.
  */
 function noteResult(
-  { commandVersion }: GroupData,
+  { commandVersion, stampMs }: GroupData,
   queue: Queue,
   stream: Stream,
   { from, to }: Retry,
+  { error = "" }: StreamReturn,
 ): void {
   const { letters } = queue, letter = letters.get(stream, to);
   if (letter === undefined) {
@@ -143,6 +144,9 @@ function noteResult(
   else {
     letter.from = from;
     letters.setRetried(letter, false);
+    if (commandVersion >= SINCE.retryFailures) {
+      letters.setFailure(letter, { key: stream.key, error, atMs: stampMs });
+    }
   }
 }
 

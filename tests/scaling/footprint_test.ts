@@ -313,6 +313,25 @@ const KINDS: Record<string, Kind> = {
     },
     remove: (n) => [remove(n)],
   },
+  "failed retries": {
+    count: 20,
+    add(n, state) {
+      const key = keyOf(n), own = { id: `/retrying-${n}`, version: 1 }, count = 500;
+      const parallel = { ...PARALLEL, deadLetters: "dead/all" };
+      apply(state, create(n, { body: bodyOf("x".repeat(count)) }));
+      apply(state, { type: "open_cursors", ...own, revision: 1, home: 0, links: [key], parallel });
+      const { incarnation } = state.streams.get(key) ?? assert.fail();
+      return Array.from({ length: count }, (_, from): Command[] => {
+        const claim = { ...own, generation: from + 1 }, place = { incarnation, offset: from };
+        const events = [{ key, incarnation, from, until: from + 1, isTracked: true }];
+        return [
+          { type: "change_letters", ...own, action: "replay", place, events },
+          { type: "offer_streams", ...claim, limit: 1 },
+          { type: "ack", ...claim, end: { as: "failed", error: nameOf(from, 1_000) }, acks: [] },
+        ];
+      }).flat();
+    },
+  },
   "discarded letters": {
     count: 50,
     add(n, state) {

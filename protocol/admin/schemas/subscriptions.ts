@@ -55,6 +55,8 @@ export const DEAD_LETTER = named(
     attempts: integer("The number of attempts before it became a dead letter."),
     error: text("Why it became a dead letter."),
     failed_at: nullable(time("When it became a dead letter, if that is known.")),
+    retry_error: optional(text("While it is open: the shortened error of its last failed retry.")),
+    retry_failed_at: optional(time("When that retry failed.")),
   }),
 );
 

@@ -38,7 +38,14 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
   /** Returns the ids of the open letters. */
   async function list(): Promise<Set<string>> {
     const seen = new Set<string>(), open = new Set<string>(), resolvedBefore = new Set(resolved);
-    for await (const { id, status, discarded, stream, message } of subscription.failed()) {
+    for await (const letter of subscription.failed()) {
+      const { id, status, discarded, stream, message, retryError } = letter;
+      if (retryError !== undefined && (!retries || status !== "open")) {
+        throw new Violation(
+          "features",
+          `the ${status} letter ${id} has the retry error ${retryError}`,
+        );
+      }
       if (discarded && !mayBeDiscarded.has(id)) {
         throw new Violation("features", `nobody has discarded the letter ${id} of ${stream}`);
       }
