@@ -12,6 +12,7 @@ import { dropCheckpoint } from "../redact/checkpoint.ts";
 import { maskedStream } from "../redact/masked_stream.ts";
 import { captureRedactable, deadLetterStreamsOf } from "../redact/obstacles.ts";
 import { PatientRemote } from "../redact/patient_remote.ts";
+import { checkRetryErrors } from "../redact/retry_errors.ts";
 import { Secret } from "../redact/secret.ts";
 import { failUnchanged, swap } from "../redact/swap.ts";
 import { shellWord } from "../shell.ts";
@@ -129,6 +130,7 @@ async function check(
       throw new CliError(`dead letters quote the secret; redact ${word} first`);
     }
   }
+  await checkRetryErrors(remote, name, stream, secret);
   const plain = ursulaStream(remote, name, stream);
   const { matches, isInBinary } = await search(plain, secret, onPiece);
   if (isInBinary && !binary) {

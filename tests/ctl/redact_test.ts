@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readMultipart } from "../../client/encoding/multipart.ts";
-import { Ursula } from "../../client/mod.ts";
+import { GiveUp, Ursula } from "../../client/mod.ts";
 import { shellWord } from "../../ctl/shell.ts";
 import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { exampleModule } from "../folds/modules.ts";
@@ -284,6 +284,30 @@ Deno.test("redact refuses open jobs and dead letters, and keeps finished jobs fi
   await app.add("a", "next");
   assert.deepEqual(jobsOf(await app.work()), ["next"]);
   assert.equal(await textAt(server, "/jobs/done"), '["one","broken","next"]');
+});
+
+Deno.test("redact refuses while the error of a failed retry quotes the secret", async () => {
+  await using server = await startSmall(1);
+  const app = new JobApp(server);
+  await app.subscribe("other/failed");
+  await app.add("a", SECRET);
+  await app.add("b", "fails");
+  await app.work("fails");
+  await app.subscription.retry();
+  const stop = new AbortController();
+  const working = app.subscription.consume(() => {
+    throw new GiveUp(`${SECRET} is refused`);
+  }, { signal: stop.signal, onError() {} });
+  const first = async () => (await Array.fromAsync(app.subscription.failed()))[0];
+  await eventually(async () => (await first())?.retryError !== undefined, "the retry fails")
+    .finally(() => (stop.abort(), working));
+  const id = (await first())?.id ?? "";
+  for (const name of ["/other/failed", "/jobs/in/a"]) {
+    const { stderr } = await redact(server, name);
+    assert.ok(stderr.includes(`discard the dead letter ${id} of the subscription mailer`), stderr);
+  }
+  await app.subscription.discard(id);
+  await mustRedact(server, "/jobs/in/a");
 });
 
 Deno.test("redact refuses a token that can't see all jobs", async () => {
