@@ -20,7 +20,8 @@ browserTest("the page shows that the server is away, and continues when it is ba
   await see('"before"');
 
   await server.kill();
-  await see("The server doesn't respond. Retrying…");
+  const notice = page.getByText("The server doesn't respond. Retrying…");
+  await notice.waitFor();
   await see('"before"');
   await press("Append");
   await page.getByLabel("Message", { exact: true }).fill('"while away"');
@@ -32,7 +33,7 @@ browserTest("the page shows that the server is away, and continues when it is ba
   const headers = { "content-type": "application/json" };
   await send(`${url}/away/a`, { method: "POST", headers, body: '"after"' });
   await see('"after"');
-  assert.equal(await page.getByText("Trying again").count(), 0);
+  assert.equal(await notice.count(), 0);
   await page.getByLabel("Message", { exact: true }).press("Control+Enter");
   // The text is also in the command for a terminal, so the page may show it before it is appended.
   await eventually(
