@@ -92,7 +92,8 @@ function statusOf({ status, retryable, discarded }: DeadLetter): string {
 
 /** What tells a letter from others. Only its message needs the permission to read the stream. */
 function LetterFacts({ bucket, letter }: { bucket: string | null; letter: DeadLetter }) {
-  const { stream, incarnation, failed_at } = letter, offset = Number(letter.offset);
+  const { stream, incarnation, failed_at, retry_error, retry_failed_at } = letter,
+    offset = Number(letter.offset);
   const page = routeOfLinked(bucket, stream);
   const { value, error } = useLoaded(
     (signal) => readStart(page, letter, signal),
@@ -112,6 +113,16 @@ function LetterFacts({ bucket, letter }: { bucket: string | null; letter: DeadLe
         {value ? `, ${formatSize(value.size)}` : null}
         {failed_at ? `, failed ${formatTime(Date.parse(failed_at))}` : null}
       </p>
+      {retry_failed_at && (
+        <p>
+          Last retry failed {formatTime(Date.parse(retry_failed_at))}
+          {retry_error && (
+            <>
+              : <bdi>{visibleLine(retry_error)}</bdi>
+            </>
+          )}
+        </p>
+      )}
       {value
         ? (
           <code class="preview">

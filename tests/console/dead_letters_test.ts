@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { GiveUp, Ursula } from "../../client/mod.ts";
+import { ctl } from "../ctl/ctl.ts";
 import { eventually } from "../eventually.ts";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { start } from "../http/client.ts";
@@ -12,9 +13,10 @@ import { type Console, consoleTest, createStream, openConsole, PHONE } from "./c
 async function startPacker(ursula: Ursula) {
   const subscription = ursula.subscription("packer");
   await subscription.create({ pattern: "orders/*", deadLetterStream: "failures/packer" });
-  const stop = new AbortController(), state = { isRepaired: false, packed: [] as unknown[] };
+  const stop = new AbortController(),
+    state = { isRepaired: false, error: "it is broken", packed: [] as unknown[] };
   const work = subscription.consume(({ message }) => {
-    if (!state.isRepaired) throw new GiveUp("it is broken");
+    if (!state.isRepaired) throw new GiveUp(state.error);
     state.packed.push(message);
   }, { signal: stop.signal, onError: () => {} });
   return {
@@ -69,6 +71,46 @@ consoleTest(
 
     await letter("jam").getByRole("link").click();
     await page.waitForURL(/#\/buckets\/orders\/1\?from=6&message=6$/);
+  },
+);
+
+consoleTest(
+  "a retry that fails again shows its error and time, also in ursulactl",
+  async (server) => {
+    const { url, adminUrl } = server;
+    await using packer = await startPacker(new Ursula(url));
+    await createStream(url, "orders/1", "application/json", '["tea","jam"]');
+    await packer.givesUp(2);
+    await using opened = await openConsole(adminUrl, "#/subscriptions", PHONE);
+    const { page, press } = opened;
+    const retryJam = async () => {
+      await letterWith(opened, '"jam"').getByRole("button", { name: "Retry event" }).click();
+      await press("Retry");
+    };
+    await page.getByRole("row", { name: "packer" }).click();
+    packer.state.error = "<b>no lid</b>\x1b[2J";
+    await retryJam();
+    await letterWith(
+      opened,
+      /^Open.*it is broken.*Last retry failed .*\d:\d\d:\d\d.*<b>no lid<\/b>/,
+    ).waitFor();
+    assert.equal(await letterWith(opened, "Last retry").count(), 1);
+
+    const args = ["subscriptions", "failed", "packer", "--url", url];
+    const [tea, jam = ""] = (await ctl(args)).stdout.split("\n");
+    assert.match(tea ?? "", /it is broken: "tea"$/);
+    assert.match(
+      jam,
+      /it is broken; the last retry failed at \d{4}-\S+Z: .*<b>no lid<\/b>.*: "jam"$/,
+    );
+    assert.ok(!jam.includes("\x1b"), jam);
+    const json = JSON.parse((await ctl([...args, "--json"])).stdout.split("\n")[1] ?? "");
+    assert.ok(json.retry_error.endsWith(packer.state.error) && jam.includes(json.retry_failed_at));
+
+    packer.state.isRepaired = true;
+    await retryJam();
+    await letterWith(opened, /^Resolved.*jam/).waitFor();
+    assert.equal(await letterWith(opened, "Last retry").count(), 0);
   },
 );
 
