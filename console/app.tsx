@@ -17,6 +17,7 @@ import { BucketPage } from "./pages/bucket.tsx";
 import { BucketsPage } from "./pages/buckets.tsx";
 import { BusyPage } from "./pages/busy.tsx";
 import { ClusterPage } from "./pages/cluster.tsx";
+import { FoldsPage } from "./pages/folds.tsx";
 import { GroupsPage } from "./pages/groups.tsx";
 import { StoragePage } from "./pages/storage.tsx";
 import { StreamPage } from "./pages/stream.tsx";
@@ -82,6 +83,8 @@ function Page({ to }: { to: Route }) {
       return <StoragePage />;
     case "subscriptions":
       return <SubscriptionsPage />;
+    case "folds":
+      return <FoldsPage />;
   }
 }
 
@@ -92,6 +95,7 @@ const TITLES = {
   groups: "Groups",
   storage: "Storage",
   subscriptions: "Subscriptions",
+  folds: "Folds",
 } as const;
 
 /** Links to the other pages, if this address has them. */

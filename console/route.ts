@@ -41,6 +41,7 @@ export const OPERATOR_PAGES = [
   "groups",
   "storage",
   "subscriptions",
+  "folds",
 ] as const;
 
 /** The current page. */

@@ -1,3 +1,4 @@
+import type { FoldStatus } from "../../protocol/admin/schemas/folds.ts";
 import { send } from "./server.ts";
 import { resourcePath, type StreamName } from "./streams.ts";
 
@@ -13,7 +14,7 @@ export interface FoldFacts {
   /** The state includes all messages before this offset. */
   readonly offset: string;
   readonly lag_bytes: number;
-  readonly error: { readonly message: string } | null;
+  readonly error: FoldStatus["error"];
 }
 
 /**

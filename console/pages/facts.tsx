@@ -61,7 +61,7 @@ export function FactsView(
       <SavedFacts kind="checkpoint" saved={checkpoint} onOpen={() => onOpen("checkpoint")} />
       <WaitingMessages name={name} />
       {isForOperators ? <Readers name={name} /> : null}
-      <FoldProgress fold={fold} onOpen={() => onOpen("state")} />
+      <FoldProgress name={name} fold={fold} onOpen={() => onOpen("state")} />
       <Programs name={name} facts={facts} />
     </>
   );

@@ -2,6 +2,7 @@ import { formatSize } from "../../protocol/values.ts";
 import type { FoldFacts } from "../api/folds.ts";
 import { readState, type StreamName } from "../api/streams.ts";
 import { kindOfType } from "../messages/preview.ts";
+import { hashOf } from "../route.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { DownloadButton } from "../ui/download_button.tsx";
@@ -12,7 +13,7 @@ import { Fact } from "../ui/fact.tsx";
 
 /** The fold of a stream and its progress. Shows nothing without a fold. */
 export function FoldProgress(
-  { fold, onOpen }: { fold: FoldFacts | undefined; onOpen: () => void },
+  { name, fold, onOpen }: { name: StreamName; fold: FoldFacts | undefined; onOpen: () => void },
 ) {
   if (fold === undefined) return null;
   const { lag_bytes, error } = fold;
@@ -27,12 +28,31 @@ export function FoldProgress(
         <Fact name="Folded">
           {lag_bytes === 0 ? "All messages" : `All but the last ${formatSize(lag_bytes)}`}
         </Fact>
-        {error === null ? null : <Fact name="Error">{visibleLine(error.message)}</Fact>}
+        {error === null ? null : (
+          <Fact name="Error">
+            <FoldError name={name} error={error} />
+          </Fact>
+        )}
       </dl>
       <div class="commands">
         <button type="button" onClick={onOpen}>Show the state</button>
       </div>
     </>
+  );
+}
+
+/** Why a fold has failed, with a link to the message at which it has stopped. */
+export function FoldError(
+  { name, error }: { name: StreamName; error: NonNullable<FoldFacts["error"]> },
+) {
+  const offset = Number(error.offset);
+  return (
+    <p>
+      <a href={hashOf({ page: "stream", ...name, from: offset, beside: offset })}>
+        Offset {offset}
+      </a>
+      : <bdi>{visibleLine([error.reason, error.message].filter(Boolean).join(": "))}</bdi>
+    </p>
   );
 }
 

@@ -40,9 +40,16 @@ export function HealthyMark() {
   const { sentence, failing } = state;
   if (failing === undefined) return <p class="healthy">{sentence}</p>;
   if (!isForOperators) return <p class="healthy failing">{sentence}</p>;
-  // The page of the cluster has a warning about folds.
-  const page = failing.includes("subscriptions") ? "subscriptions" : "cluster";
-  return <a class="healthy failing" href={hashOf({ page })}>{sentence}</a>;
+  const [page = "cluster", other] = failing;
+  if (other === undefined) return <a class="healthy failing" href={hashOf({ page })}>{sentence}</a>;
+  return (
+    <p class="healthy failing">
+      <span>
+        Streams work, but <a href={hashOf({ page })}>{page}</a> and{" "}
+        <a href={hashOf({ page: other })}>{other} fail</a>.
+      </span>
+    </p>
+  );
 }
 
 function Notice(

@@ -1,8 +1,9 @@
 /** States of folds in the console. */
 
 import assert from "node:assert/strict";
+import { Ursula } from "../../client/mod.ts";
 import { moduleWith } from "../folds/modules.ts";
-import { consoleTest, createStream, openConsole, send } from "./console.ts";
+import { assertInSight, consoleTest, createStream, openConsole, PHONE, send } from "./console.ts";
 import { runShown } from "./shell.ts";
 
 consoleTest("a stream with a fold shows its state, which follows new messages", async ({ url }) => {
@@ -63,3 +64,51 @@ consoleTest("a fold's error and lag come and go without new messages", async ({ 
   await send(`${url}/folds/moody/fold`, { method: "DELETE" });
   await page.getByText("Last good state").waitFor({ state: "detached" });
 });
+
+consoleTest(
+  "on a phone, the mark of health leads to the streams whose folds fail",
+  async (server) => {
+    const { url, adminUrl } = server, name = `folds/${"long".repeat(20)}`;
+    const bind = (path: string, body: Uint8Array<ArrayBuffer>) => {
+      const headers = { "content-type": "application/wasm", "stream-replace": "true" };
+      return send(`${url}/${path}/fold`, { method: "PUT", headers, body });
+    };
+    await createStream(url, "folds/fine", "application/json", "[1]");
+    await bind("folds/fine", moduleWith());
+    await createStream(url, name, "application/json", "[1,2]");
+    const json = { "content-type": "application/json" };
+    await send(`${url}/${name}/snapshot/4`, { method: "PUT", headers: json, body: "2" });
+    await bind(name, moduleWith({ fold: 0x00 }));
+    await send(`${url}/${name}`, { method: "POST", headers: json, body: '"poison"' });
+    await send(`${url}/${name}/state`, { headers: { prefer: "handling=lenient" } });
+
+    await using opened = await openConsole(adminUrl, "", PHONE);
+    const { page, see } = opened;
+    const mark = page.getByRole("link", { name: "Streams work, but folds fail." });
+    await mark.waitFor();
+    await assertInSight(mark);
+    assert.notEqual(await mark.evaluate((it) => getComputedStyle(it).fontSize), "0px");
+    await mark.click();
+    const item = page.getByRole("list", { name: "Failed folds" }).getByRole("listitem");
+    await item.waitFor();
+    assert.match(await item.innerText(), new RegExp(`^${name}\\s+Offset 4: trapped: .`));
+    for (const link of await item.getByRole("link").all()) await assertInSight(link);
+    await item.getByRole("link", { name }).click();
+    await page.getByRole("complementary").getByRole("link", { name: "Offset 4" }).click();
+    await see("Message at 4");
+    await page.getByRole("complementary").getByText("poison").waitFor();
+
+    // A subscription fails while its wake stream is missing.
+    await new Ursula(url).stream("folds/wakes").create();
+    const settings = { type: "pull-wake", pattern: "jobs/*", wake_stream: "folds/wakes" };
+    const put = { method: "PUT", headers: json, body: JSON.stringify(settings) };
+    await send(`${url}/v1/stream/__ds/subscriptions/woken`, put);
+    await send(`${url}/folds/wakes`, { method: "DELETE" });
+    await createStream(url, "jobs/a", "text/plain", "job");
+    await see("Streams work, but subscriptions and folds fail.");
+    await page.getByRole("link", { name: "folds fail", exact: true }).click();
+    await item.waitFor();
+    await bind(name, moduleWith());
+    await see("No fold has failed.");
+  },
+);
