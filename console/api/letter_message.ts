@@ -9,6 +9,7 @@ import { ignoreErrors } from "../../client/errors.ts";
 import { GONE } from "../../client/workers/dead_letters.ts";
 import type { DeadLetter } from "../../protocol/admin/schemas/subscriptions.ts";
 import { STREAM_INCARNATION } from "../../protocol/headers.ts";
+import { withCause } from "./causes.ts";
 import { readBody, send } from "./server.ts";
 import { type StreamName, streamPath } from "./streams.ts";
 
@@ -31,7 +32,7 @@ export async function readStart(
 ): Promise<MessageStart | null> {
   const path = `${streamPath(name)}?${new URLSearchParams({ offset, max_bytes: "1" })}`;
   const headers = { [STREAM_INCARNATION]: incarnation };
-  const response = await ignoreErrors(GONE, send(path, { headers, signal }));
+  const response = await ignoreErrors(GONE, withCause(send(path, { headers, signal })));
   if (response === undefined) return null;
   const contentType = response.headers.get("content-type") ?? "";
   const body = await readBody(startOf(response), signal);

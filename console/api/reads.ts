@@ -4,6 +4,7 @@
  * @module
  */
 
+import { headersOf } from "./causes.ts";
 import type { SavedKind } from "./snapshots.ts";
 import { resourcePath, type StreamFacts, type StreamName, streamPath } from "./streams.ts";
 
@@ -24,6 +25,24 @@ export interface Read {
  */
 export function oldestQuery({ snapshot }: StreamFacts): string {
   return snapshot === null ? "offset=-1" : "since=1970-01-01T00:00:00Z";
+}
+
+/**
+ * Asks for each page of a stream's messages, because a download that was cut doesn't say why.
+ *
+ * @throws {UrsulaError} of the first page that can't be read
+ */
+export async function checkPages(
+  name: StreamName,
+  facts: StreamFacts,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let query = oldestQuery(facts);;) {
+    const headers = await headersOf(`${streamPath(name)}?${query}`, signal);
+    const next = Number(headers.get("stream-next-offset"));
+    if (next >= facts.tail || headers.has("stream-up-to-date")) return;
+    query = `offset=${next}`;
+  }
 }
 
 /** @param hasFailed whether the fold has failed, so that there is only its last good state */

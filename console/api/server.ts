@@ -116,9 +116,16 @@ export async function readBody<T>(body: Promise<T>, signal?: AbortSignal | null)
     return await body;
   } catch (cause) {
     signal?.throwIfAborted();
+    // The server also cuts a response whose later data it can't read.
+    if (connection.value.isUp && await isServerUp()) throw brokenOff();
     markUnavailable();
     throw unreachable(cause);
   }
+}
+
+/** Returns the error for an incomplete response of a server that is up. It counts as temporary. */
+export function brokenOff(): UrsulaError {
+  return new UrsulaError("broken_off", "the response broke off", { status: 503 });
 }
 
 /** Calls `fetch()` with the token. Detects if the server is unavailable or rejects the token. */

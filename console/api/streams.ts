@@ -9,6 +9,7 @@ import type { Batch, LastOptions, Stream } from "../../client/mod.ts";
 import { isJson } from "../../client/encoding/content.ts";
 import * as paths from "../../client/encoding/path.ts";
 import type { Message } from "../messages/message.ts";
+import { measureRead, withCause } from "./causes.ts";
 import { readBody, send, sendForJson, ursula } from "./server.ts";
 
 /** A page of a list. */
@@ -200,14 +201,14 @@ export async function readFrom(
   signal: AbortSignal,
 ): Promise<StreamPart> {
   const options = { from: String(offset), maxBytes: max_bytes, live: false, signal };
-  const { value } = await exactStream(name).open(options).batches().next();
+  const { value } = await withCause(exactStream(name).open(options).batches().next(), signal);
   return value ? streamPartOf(value) : { isSplit: true, messages: [], next: offset };
 }
 
 /** Returns the offset of the first message since a time, such as `2030-01-31T14:05:00Z` or `10m`. */
 export async function readSince(name: StreamName, since: string): Promise<number> {
   const query = new URLSearchParams({ since });
-  const { headers } = await send(`${streamPath(name)}?${query}`, { method: "HEAD" });
+  const headers = await measureRead(`${streamPath(name)}?${query}`);
   return Number(headers.get("stream-first-offset"));
 }
 
@@ -240,12 +241,8 @@ export async function readBetween(
   signal: AbortSignal,
 ): Promise<readonly Message[]> {
   const range = { before: String(to), maxBytes: to - from };
-  const page = await exactStream(name).last(Number.MAX_SAFE_INTEGER, {
-    ...options,
-    ...range,
-    signal,
-  });
-  return messagesOf(page);
+  const reading = exactStream(name).last(Number.MAX_SAFE_INTEGER, { ...options, ...range, signal });
+  return messagesOf(await withCause(reading, signal));
 }
 
 /** Converts messages of the client. */

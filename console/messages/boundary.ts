@@ -1,4 +1,4 @@
-import { send } from "../api/server.ts";
+import { measureRead } from "../api/causes.ts";
 import { type StreamName, streamPath } from "../api/streams.ts";
 
 /** How much data the server searches per request, and the maximum number of requests. */
@@ -26,7 +26,7 @@ export async function findMessage(
       // A larger message is returned completely.
       max_bytes: String(Math.min(first - offset, STEP_BYTES)),
     });
-    const { headers } = await send(`${streamPath(name)}?${query}`, { method: "HEAD", signal });
+    const headers = await measureRead(`${streamPath(name)}?${query}`, signal);
     first = Number(headers.get("stream-first-offset"));
   }
   return first > offset ? undefined : first;

@@ -5,7 +5,8 @@
  * @module
  */
 
-import { type Batch, type Stream, UrsulaError } from "../../client/mod.ts";
+import { type Batch, type Page, type Stream, UrsulaError } from "../../client/mod.ts";
+import { causeOf, isColdFailure, RETRY_MS, withCause } from "../api/causes.ts";
 import { connection, needsToken } from "../api/server.ts";
 import {
   exactStream,
@@ -40,6 +41,8 @@ export interface FeedState {
   readonly incarnation?: string | undefined;
   /** Why the feed has stopped. */
   readonly error: Error | undefined;
+  /** Why the messages before the first one are missing. */
+  readonly olderError?: Error | undefined;
 }
 
 /** Messages that are shown together. */
@@ -61,6 +64,11 @@ export const EMPTY_FEED: FeedState = {
 /** How much to read at once at the end of the stream, or before the first message. */
 const OLDER = 500;
 const OLDER_BYTES = 1024 * 1024;
+/**
+ * One message in cold storage fails a whole read. After that, reads begin with a single message and
+ * grow by this factor, so that the page gets the newer ones.
+ */
+const OLDER_GROWTH = 8;
 /** How much to read at once after the last message. */
 const PART_BYTES = 256 * 1024;
 /** Maximum number of new messages at once. */
@@ -69,7 +77,6 @@ const PART_MESSAGES = 2000;
 const PARTS_BEHIND_MAX = 5;
 /** If the stream is faster, the page shows several messages at once. */
 const PAUSE_MS = 100;
-const RETRY_MS = 1000;
 /** How long the page shows why other messages will replace these. */
 const NEWS_MS = 5000;
 
@@ -83,6 +90,8 @@ export class Feed {
   #window = new MessageWindow(0);
   #incarnation: string | undefined;
   #isReadingOlder = false;
+  /** How many messages the next read of older ones asks for. */
+  #olderCount = OLDER;
   /** Number of consecutive parts that didn't reach the end of the stream. */
   #partsBehind = 0;
   #isPaused = false;
@@ -132,34 +141,51 @@ export class Feed {
     return this.isAtStart && this.#start !== "newest";
   }
 
-  /** Loads messages before the first one. */
+  /** Loads messages before the first one. While the server can't read them, it keeps trying. */
   async readOlder(): Promise<void> {
-    const { hasOlder, isLoading } = this.#state.value;
-    // Few large messages fill the memory. Others would replace those that are visible.
-    if (this.#isAtEnd && this.#window.isFull) return;
     // The first messages decide what is visible.
-    if (this.#isReadingOlder || isLoading || !hasOlder) return;
+    if (this.#isReadingOlder || this.#state.value.isLoading) return;
     this.#isReadingOlder = true;
+    const { signal } = this.#abort;
+    // Few large messages fill the memory. Others would replace those that are visible.
+    while (
+      !signal.aborted && this.#state.value.hasOlder && !(this.#isAtEnd && this.#window.isFull)
+    ) {
+      try {
+        await this.#prepend();
+        if (this.#olderCount === OLDER) break;
+        this.#olderCount = Math.min(OLDER, this.#olderCount * OLDER_GROWTH);
+      } catch (reason) {
+        // The page shows other errors elsewhere, and scrolling tries again.
+        if (!(reason instanceof UrsulaError) || reason.status < 500) break;
+        this.#show({ olderError: reason });
+        await this.#sleep(RETRY_MS);
+      }
+    }
+    this.#isReadingOlder = false;
+    if (this.#state.value.olderError) this.#show({ olderError: undefined });
+  }
+
+  async #prepend(): Promise<void> {
     const window = this.#window;
     const until = window.first;
-    try {
-      const page = await this.#stream.last(OLDER, {
-        before: String(until),
-        maxBytes: OLDER_BYTES,
-        signal: this.#abort.signal,
-      });
-      // Meanwhile, new messages may have replaced the first ones, or the stream may have been
-      // created again.
-      const isSame = window === this.#window && window.first === until;
-      if (!isSame || page.incarnation !== this.#incarnation) return;
-      const isCut = window.prepend(messagesOf(page), Number(page.start), this.#isAtEnd);
-      const { hasEarlier: hasOlder } = page;
-      this.#show({ hasOlder, ...isCut ? { isUpToDate: false, isClosed: false } : {} });
-    } catch {
-      // Scrolling tries this again.
-    } finally {
-      this.#isReadingOlder = false;
-    }
+    const page = await this.#readLast(String(until));
+    // Meanwhile, new messages may have replaced the first ones, or the stream may have been
+    // created again.
+    const isSame = window === this.#window && window.first === until;
+    if (!isSame || page.incarnation !== this.#incarnation) return;
+    const isCut = window.prepend(messagesOf(page), Number(page.start), this.#isAtEnd);
+    const { hasEarlier: hasOlder } = page;
+    this.#show({ hasOlder, ...isCut ? { isUpToDate: false, isClosed: false } : {} });
+  }
+
+  async #readLast(before?: string): Promise<Page<string | Uint8Array>> {
+    const { signal } = this.#abort;
+    const reading = this.#stream.last(this.#olderCount, { before, maxBytes: OLDER_BYTES, signal });
+    return await withCause(reading, signal).catch((reason) => {
+      if (isColdFailure(reason)) this.#olderCount = 1;
+      throw reason;
+    });
   }
 
   async #run(): Promise<void> {
@@ -193,7 +219,8 @@ export class Feed {
     const { signal } = this.#abort;
     this.#partsBehind = 0;
     if (this.#start === "newest") {
-      const page = await this.#stream.last(OLDER, { maxBytes: OLDER_BYTES, signal });
+      const page = await this.#readLast();
+      const isShortened = this.#olderCount < OLDER;
       this.#incarnation = page.incarnation;
       this.#window = new MessageWindow(Number(page.start), this.#window);
       this.#window.append(messagesOf(page), Number(page.offset));
@@ -206,7 +233,9 @@ export class Feed {
         isClosed: false,
         isLoading: isEmpty,
         error: undefined,
+        olderError: isShortened && hasOlder ? this.#state.value.error : undefined,
       });
+      if (isShortened) this.readOlder();
     } else {
       const { earliest, tail, incarnation } = await readFacts(this.#name, signal);
       this.#incarnation = incarnation;
@@ -230,6 +259,10 @@ export class Feed {
       incarnation: this.#incarnation,
       maxBytes: PART_BYTES,
       signal,
+      // Once the reader has had a response, it retries by itself.
+      onWait: async (reason) => {
+        if (isColdFailure(reason)) this.#show({ error: await causeOf(reason) as Error });
+      },
     });
     let { next } = this.#window;
     try {
@@ -249,7 +282,7 @@ export class Feed {
         }
       }
     } catch (reason) {
-      if (!signal.aborted) throw reason;
+      if (!signal.aborted) throw await causeOf(reason, this.#abort.signal);
     }
   }
 

@@ -1,8 +1,9 @@
 import { useEffect, useMemo } from "preact/hooks";
 import { quoted } from "../../protocol/shell.ts";
 import { formatSize } from "../../protocol/values.ts";
-import { type Part, readOf } from "../api/reads.ts";
-import { clientUrlOf, readBody, send, token } from "../api/server.ts";
+import { causeOf } from "../api/causes.ts";
+import { checkPages, type Part, readOf } from "../api/reads.ts";
+import { clientUrlOf, connection, readBody, send, token } from "../api/server.ts";
 import { checkLength } from "../api/snapshots.ts";
 import type { StreamName } from "../api/streams.ts";
 import { kindOfType } from "../messages/preview.ts";
@@ -36,8 +37,14 @@ export function DownloadDialog({ name, part, contents, onClose }: Props) {
   const download = async () => {
     const { path, headers } = read, { signal } = abort;
     if (path === undefined) throw new Error(`a stream with this name has no URL for its ${part}`);
-    const response = await send(path, { headers, signal });
-    const content = await readBody(response.blob(), signal);
+    const isMessages = part === "messages";
+    const response = await send(path, { headers, signal }).catch(async (reason) => {
+      throw isMessages ? await causeOf(reason) : reason;
+    });
+    const content = await readBody(response.blob(), signal).catch(async (reason) => {
+      if (isMessages && connection.value.isUp) await checkPages(name, facts, signal);
+      throw reason;
+    });
     checkLength(response, content.size);
     saveFile(file, content);
   };

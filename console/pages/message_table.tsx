@@ -102,7 +102,7 @@ export function MessageTable(
       onMove={(row) => selected === undefined ? undefined : onSelect(messageAt(row))}
       onVisible={onVisible}
     >
-      <Placeholder error={state.error} isLoading={state.isLoading}>
+      <Placeholder error={state.error} isLoading={state.isLoading} isRetried={!isSearch}>
         <p class="empty">
           {isSearch
             ? state.isUpToDate ? "No matching messages." : ""

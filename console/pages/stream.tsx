@@ -6,7 +6,7 @@ import type { StreamName } from "../api/streams.ts";
 import { EMPTY_FEED, Feed, type FeedStart, type FeedState } from "../messages/feed.ts";
 import { kindOfType } from "../messages/preview.ts";
 import { goTo, returnTo, type SidePanel } from "../route.ts";
-import { Outdated } from "../ui/problem.tsx";
+import { explainError, Outdated } from "../ui/problem.tsx";
 import { useSplitter } from "../ui/splitter.tsx";
 import { createStore, useStore } from "../ui/store.ts";
 import { Beginning } from "./beginning.tsx";
@@ -147,6 +147,11 @@ export function StreamPage(
       <Notes status={status} moved={moved} feedError={state.error} />
       {facts && !isGone && <Beginning facts={facts} onOpenSnapshot={() => show("snapshot")} />}
       <Split from={from} beside={beside} panel={panel} onEscape={close}>{messages}</Split>
+      {state.olderError && !searching && (
+        <p class="outdated" role="alert">
+          Earlier messages aren't shown: {explainError(state.olderError)}
+        </p>
+      )}
       {contents && !isGone && (
         <ReadCommand
           name={name}

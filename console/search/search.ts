@@ -11,6 +11,7 @@
 
 import { bytesBetween } from "../api/offsets.ts";
 import { isJson } from "../../client/encoding/content.ts";
+import { measureRead, withCause } from "../api/causes.ts";
 import { readBody, send } from "../api/server.ts";
 import { readBetween, type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
 import { EMPTY_FEED, type FeedState } from "../messages/feed.ts";
@@ -204,14 +205,12 @@ export class Search {
       max_bytes: String(isArray ? JSON_BYTES : OTHER_BYTES),
       incarnation,
     });
-    const response = await send(`${streamPath(this.#name)}?${fields}`, {
-      method: isArray ? "GET" : "HEAD",
-      signal,
-    });
-    const { headers } = response;
+    const path = `${streamPath(this.#name)}?${fields}`;
+    const response = isArray ? await withCause(send(path, { signal })) : undefined;
+    const headers = response?.headers ?? await measureRead(path, signal);
     const next = Number(headers.get("stream-next-offset"));
     const first = "offset" in query ? from : Number(headers.get("stream-first-offset"));
-    const content = isArray
+    const content = response
       ? readBody(response.arrayBuffer(), signal).then((buffer) => new Uint8Array(buffer))
       : this.#readEach(first, next);
     content.catch(() => {});

@@ -9,9 +9,11 @@ export function Problem({ text }: { text: string }) {
 
 /** Shown instead of a page's content: an error, or that it is loading. */
 export function Placeholder(
-  { error, isLoading = false, children }: {
+  { error, isLoading = false, isRetried = true, children }: {
     readonly error: Error | undefined;
     readonly isLoading?: boolean;
+    /** Whether the page tries again after a temporary error. */
+    readonly isRetried?: boolean;
     /** Shown if there is no content. */
     readonly children?: ComponentChildren;
   },
@@ -21,7 +23,7 @@ export function Placeholder(
       <div class="empty" role="alert">
         <Icon name="warning" />
         <p>{explainError(error)}</p>
-        {isTransient(error) ? <p>The console retries automatically.</p> : null}
+        {isRetried && isTransient(error) ? <p>The console retries automatically.</p> : null}
       </div>
     );
   }
