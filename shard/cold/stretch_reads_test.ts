@@ -26,6 +26,7 @@ async function readRange(stage: GivenShards, node: GivenNode): Promise<string[] 
       Promise.resolve(accessTo(shard).ask(0, "next_stretch", { session })),
     );
     if ("broken" in next) return next.broken;
+    if ("unavailable" in next) return next.unavailable;
     const { bytes, ends, isLast } = next as Stretch;
     let at = 0;
     for (const end of ends) {
@@ -61,7 +62,7 @@ Deno.test("a range read has a node's missing copy repaired, and breaks off where
   stage.cut = () => true;
   await node.store.delete(key);
   node.open.tier?.reader.forget(stage.object(object.number));
-  assert.equal(await readRange(stage, node), "cannot read the data that the bootstrap needs");
+  assert.equal(await readRange(stage, node), "cold_damaged");
   stage.cut = () => false;
   await stage.stop();
 });
@@ -156,9 +157,10 @@ Deno.test("a range read breaks off where the store keeps silent for 20 s, and wh
   const all = await given();
   all.store.hold("get");
   const beganMs = all.clock.monotonicMs();
-  const lost = { broken: "cannot read the data that the bootstrap needs" };
-  assert.deepEqual(await all.clock.until(all.next(await all.begin())), lost);
+  const session = await all.begin(), lost = await all.clock.until(all.next(session));
+  assert.equal("unavailable" in lost && lost.unavailable, "cold_unavailable");
   assert.equal(all.clock.monotonicMs() - beganMs, 20_000);
+  assert.ok("broken" in await all.clock.until(all.next(session)), "the stretch isn't skipped");
   assert.equal(all.shard.report().cold?.readFailures, 1);
   const line = "ended a bootstrap of a stream in group 0 early: cold_unavailable";
   assert.ok(all.lines.includes(line), all.lines.join());
