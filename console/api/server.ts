@@ -116,14 +116,13 @@ export async function readBody<T>(body: Promise<T>, signal?: AbortSignal | null)
     return await body;
   } catch (cause) {
     signal?.throwIfAborted();
-    // The server also cuts a response whose later data it can't read.
-    if (connection.value.isUp && await isServerUp()) throw brokenOff();
-    markUnavailable();
-    throw unreachable(cause);
+    // The server also cuts a response whose later data it can't read. If it is down, the next
+    // request finds that out.
+    throw connection.value.isUp ? brokenOff() : unreachable(cause);
   }
 }
 
-/** Returns the error for an incomplete response of a server that is up. It counts as temporary. */
+/** Returns the error for an incomplete response. It counts as temporary. */
 export function brokenOff(): UrsulaError {
   return new UrsulaError("broken_off", "the response broke off", { status: 503 });
 }

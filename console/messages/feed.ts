@@ -152,13 +152,18 @@ export class Feed {
       !signal.aborted && this.#state.value.hasOlder && !(this.#isAtEnd && this.#window.isFull)
     ) {
       try {
-        await this.#prepend();
+        const window = this.#window, until = window.first;
+        const page = await this.#readLast(String(until));
+        // Meanwhile, new messages may have replaced the first ones.
+        if (window === this.#window && window.first === until) this.#prepend(page);
         if (this.#olderCount === OLDER) break;
         this.#olderCount = Math.min(OLDER, this.#olderCount * OLDER_GROWTH);
       } catch (reason) {
-        // The page shows other errors elsewhere, and scrolling tries again.
-        if (!(reason instanceof UrsulaError) || reason.status < 500) break;
-        this.#show({ olderError: reason });
+        // The page shows other errors elsewhere, and scrolling tries again. A server that is away
+        // says nothing about the last error, so that stays.
+        if (!(reason instanceof UrsulaError)) break;
+        if (reason.status >= 500) this.#show({ olderError: reason });
+        else if (reason.status > 0 || !this.#state.value.olderError) break;
         await this.#sleep(RETRY_MS);
       }
     }
@@ -166,15 +171,10 @@ export class Feed {
     if (this.#state.value.olderError) this.#show({ olderError: undefined });
   }
 
-  async #prepend(): Promise<void> {
-    const window = this.#window;
-    const until = window.first;
-    const page = await this.#readLast(String(until));
-    // Meanwhile, new messages may have replaced the first ones, or the stream may have been
-    // created again.
-    const isSame = window === this.#window && window.first === until;
-    if (!isSame || page.incarnation !== this.#incarnation) return;
-    const isCut = window.prepend(messagesOf(page), Number(page.start), this.#isAtEnd);
+  #prepend(page: Page<string | Uint8Array>): void {
+    // The stream may have been created again.
+    if (page.incarnation !== this.#incarnation) return;
+    const isCut = this.#window.prepend(messagesOf(page), Number(page.start), this.#isAtEnd);
     const { hasEarlier: hasOlder } = page;
     this.#show({ hasOlder, ...isCut ? { isUpToDate: false, isClosed: false } : {} });
   }
