@@ -142,10 +142,13 @@ async def test_a_failing_event_is_given_up_alone_and_can_be_retried(
         assert (failed.message, failed.attempts, failed.error[:12]) == ("bad", 2, "KeyError: 'ü")
         assert (failed.retry_error, failed.retry_failed_at) == (None, None)
         await subscription.retry()
-        await finished(subscription)
+
+        async def has_failed_again() -> bool:
+            return any([event.retry_failed_at async for event in subscription.failed()])
+
+        await eventually(has_failed_again)
         (again,) = [event async for event in subscription.failed()]
         assert (again.error, again.retry_error) == (failed.error, f"{failed.error[:199]}…")
-        assert again.retry_failed_at is not None
         is_fixed = True
         assert (await subscription.retry()).events == 1
         answers = ursula.stream(f"{bucket}/in/a/out").read()
