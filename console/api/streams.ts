@@ -8,9 +8,13 @@ import type { Limits } from "../text/retention.ts";
 import type { Batch, LastOptions, Stream } from "../../client/mod.ts";
 import { isJson } from "../../client/encoding/content.ts";
 import * as paths from "../../client/encoding/path.ts";
+import { readLast } from "../../client/reading/page.ts";
+import { createReader, type OpenOptions, type Reader } from "../../client/reading/reader.ts";
+import { OffsetMemory } from "../../client/resources/offset_memory.ts";
+import { type StreamRef, streamRef } from "../../client/resources/stream_ref.ts";
 import type { Message } from "../messages/message.ts";
 import { measureRead, withCause } from "./causes.ts";
-import { readBody, send, sendForJson, ursula } from "./server.ts";
+import { readBody, send, sendForJson, server } from "./server.ts";
 
 /** A page of a list. */
 export interface ListPage<T> {
@@ -68,6 +72,12 @@ export interface StreamPart {
 export interface StreamName {
   readonly bucket: string;
   readonly stream: string;
+}
+
+/** The stream that the user has seen. A change fails if another one has its name by then. */
+export interface ShownStream extends StreamName {
+  /** Unknown if the access token may not read the stream. */
+  readonly incarnation?: string | undefined;
 }
 
 const PAGE_STREAMS = 1000;
@@ -196,11 +206,12 @@ export async function readFacts(name: StreamName, signal: AbortSignal): Promise<
 
 /** Reads messages from an offset, at least one if there are any. */
 export async function readFrom(
-  name: StreamName,
+  name: ShownStream,
   { offset, max_bytes }: { readonly offset: number; readonly max_bytes: number },
   signal: AbortSignal,
 ): Promise<StreamPart> {
-  const options = { from: String(offset), maxBytes: max_bytes, live: false, signal };
+  const { incarnation } = name;
+  const options = { from: String(offset), incarnation, maxBytes: max_bytes, live: false, signal };
   const { value } = await withCause(exactStream(name).open(options).batches().next(), signal);
   return value ? streamPartOf(value) : { isSplit: true, messages: [], next: offset };
 }
@@ -277,32 +288,47 @@ export async function readState(name: StreamName, signal: AbortSignal): Promise<
   };
 }
 
-/** Returns the client's object for a stream. JSON stays text, because `1.0` would become `1`. */
-export function exactStream({ bucket, stream }: StreamName): Stream<string | Uint8Array> {
-  return ursula.stream(`${bucket}/${stream}`, { json: "text" });
+/** The ways to read a stream, as in the client's `Stream`. */
+export interface ExactStream extends Pick<Stream<string | Uint8Array>, "last"> {
+  open(options: OpenOptions<unknown>): Reader<string | Uint8Array, unknown>;
 }
 
-/** Returns the client's object for a stream. With `whole`, no error advises an option of the client. */
-export function clientStream({ bucket, stream }: StreamName): Stream<Uint8Array> {
-  return ursula.stream<Uint8Array>(`${bucket}/${stream}`, { whole: true });
+/** Returns the readers of a stream. JSON stays text, because `1.0` would become `1`. */
+export function exactStream(name: StreamName): ExactStream {
+  const stream = refOf(name), memory = new OffsetMemory();
+  return {
+    open: (options) => createReader(stream, options, memory),
+    last: async (count, options = {}) => memory.keep(await readLast(stream, count, options)),
+  };
+}
+
+/** Names a stream for the functions of the client. */
+export function refOf({ bucket, stream }: StreamName): StreamRef {
+  return streamRef(server, `${bucket}/${stream}`, "text");
+}
+
+/** Returns the headers that keep a request from changing a stream that was created again. */
+export function onlyShown({ incarnation }: ShownStream): Record<string, string> {
+  return incarnation ? { "Stream-Incarnation": incarnation } : {};
 }
 
 /**
- * Appends a text of the user. JSON isn't parsed here, because this would change numbers.
+ * Appends a text or a file of the user. JSON isn't parsed here, because this would change numbers.
  *
  * @throws {UrsulaError}
  */
-export async function appendText(
-  name: StreamName,
+export async function appendBody(
+  name: ShownStream,
   contentType: string,
-  body: string,
+  body: string | Blob,
 ): Promise<void> {
-  await send(streamPath(name), { method: "POST", headers: { "content-type": contentType }, body });
+  const headers = { "content-type": contentType, ...onlyShown(name) };
+  await send(streamPath(name), { method: "POST", headers, body });
 }
 
 /** Appends a copy of a message. */
 export async function appendExactly(
-  name: StreamName,
+  name: ShownStream,
   contentType: string,
   bytes: Uint8Array,
 ): Promise<void> {
@@ -310,7 +336,7 @@ export async function appendExactly(
   const body = new Blob(
     isJson(contentType) ? ["[", new Uint8Array(bytes), "]"] : [new Uint8Array(bytes)],
   );
-  await send(streamPath(name), { method: "POST", headers: { "content-type": contentType }, body });
+  await appendBody(name, contentType, body);
 }
 
 function pathsOf({ bucket, stream }: StreamName): paths.StreamPaths {

@@ -5,10 +5,11 @@
  * @module
  */
 
-import { type Batch, type Page, type Stream, UrsulaError } from "../../client/mod.ts";
+import { type Batch, type Page, UrsulaError } from "../../client/mod.ts";
 import { causeOf, isColdFailure, RETRY_MS, withCause } from "../api/causes.ts";
 import { connection, needsToken } from "../api/server.ts";
 import {
+  type ExactStream,
   exactStream,
   messagesOf,
   readBetween,
@@ -83,7 +84,7 @@ const NEWS_MS = 5000;
 /** Reads a stream for a page until it is closed. */
 export class Feed {
   readonly #name: StreamName;
-  readonly #stream: Stream<string | Uint8Array>;
+  readonly #stream: ExactStream;
   readonly #start: FeedStart;
   readonly #state: Store<FeedState>;
   readonly #abort = new AbortController();
