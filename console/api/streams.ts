@@ -13,6 +13,7 @@ import { createReader, type OpenOptions, type Reader } from "../../client/readin
 import { OffsetMemory } from "../../client/resources/offset_memory.ts";
 import { type StreamRef, streamRef } from "../../client/resources/stream_ref.ts";
 import type { Message } from "../messages/message.ts";
+import { measureRead, withCause } from "./causes.ts";
 import { readBody, send, sendForJson, server } from "./server.ts";
 
 /** A page of a list. */
@@ -211,14 +212,14 @@ export async function readFrom(
 ): Promise<StreamPart> {
   const { incarnation } = name;
   const options = { from: String(offset), incarnation, maxBytes: max_bytes, live: false, signal };
-  const { value } = await exactStream(name).open(options).batches().next();
+  const { value } = await withCause(exactStream(name).open(options).batches().next(), signal);
   return value ? streamPartOf(value) : { isSplit: true, messages: [], next: offset };
 }
 
 /** Returns the offset of the first message since a time, such as `2030-01-31T14:05:00Z` or `10m`. */
 export async function readSince(name: StreamName, since: string): Promise<number> {
   const query = new URLSearchParams({ since });
-  const { headers } = await send(`${streamPath(name)}?${query}`, { method: "HEAD" });
+  const headers = await measureRead(`${streamPath(name)}?${query}`);
   return Number(headers.get("stream-first-offset"));
 }
 
@@ -251,12 +252,8 @@ export async function readBetween(
   signal: AbortSignal,
 ): Promise<readonly Message[]> {
   const range = { before: String(to), maxBytes: to - from };
-  const page = await exactStream(name).last(Number.MAX_SAFE_INTEGER, {
-    ...options,
-    ...range,
-    signal,
-  });
-  return messagesOf(page);
+  const reading = exactStream(name).last(Number.MAX_SAFE_INTEGER, { ...options, ...range, signal });
+  return messagesOf(await withCause(reading, signal));
 }
 
 /** Converts messages of the client. */

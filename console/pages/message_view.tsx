@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { withCause } from "../api/causes.ts";
 import { exactStream, messagesOf, type ShownStream, type StreamName } from "../api/streams.ts";
 import type { Message } from "../messages/message.ts";
 import { pictureType } from "../messages/picture.ts";
@@ -105,7 +106,7 @@ function Comparison(
 ) {
   const { value, error } = useLoaded(async (signal) => {
     const options = { before: String(message.offset), signal };
-    return messagesOf(await exactStream(name).last(1, options));
+    return messagesOf(await withCause(exactStream(name).last(1, options)));
   }, [name.bucket, name.stream, message.offset]);
   const lines = useMemo(() => {
     const linesOf = ({ bytes }: Message) => {
