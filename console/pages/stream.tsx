@@ -171,7 +171,7 @@ export function StreamPage(
       )}
       {ending && (
         <EndDialog
-          name={{ ...name, incarnation: facts?.incarnation }}
+          name={{ ...name, incarnation: state.incarnation ?? facts?.incarnation }}
           isDelete={ending === "delete"}
           onDone={status.reload}
           onClose={() => setEnding(undefined)}

@@ -18,7 +18,7 @@ export function nextBackup(
 ): { readonly text: string; readonly isOverdue: boolean } {
   const maker = reports.find(({ due_ms }) => due_ms !== null);
   if (maker?.due_ms == null) {
-    return { text: "No node says when the next backup is due.", isOverdue: false };
+    return { text: "The time of the next backup isn't known yet.", isOverdue: false };
   }
   const { due_ms: dueMs, interval_ms, failing } = maker;
   const lateMs = nowMs - dueMs;

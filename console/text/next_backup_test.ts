@@ -10,7 +10,7 @@ function textAt(lateMs: number, failing = false): string {
 
 Deno.test("nextBackup() uses the node that makes the backups", () => {
   assert.match(textAt(-5 * MINUTE), /^The next backup is due in 5 min, on 3\d Jan 2030/);
-  assert.equal(nextBackup([FOLLOWER], NOW_MS).text, "No node says when the next backup is due.");
+  assert.equal(nextBackup([FOLLOWER], NOW_MS).text, "The time of the next backup isn't known yet.");
 });
 
 Deno.test("nextBackup() gives a backup a minute, unless it has failed", () => {

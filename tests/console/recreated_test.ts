@@ -55,8 +55,20 @@ consoleTest("no dialog acts on a stream that was created again", async ({ url })
     await press("Cancel");
   }
 
-  // A new dialog is for the new stream.
+  // A paused page keeps the messages of the old stream, so even a new dialog is for that one.
+  await page.goto("about:blank");
+  await page.goto(`${url}/#/buckets/runs/a?message=0`);
+  await page.getByRole("button", { name: "More for this message" }).waitFor();
   await page.goto(`${url}/#/buckets/runs/a`);
+  await press("Pause");
+  incarnation = await recreate(url);
+  await opened.see(incarnation);
+  await choose(opened, "More actions", "Delete stream…");
+  await press("Delete stream");
+  await dialog.getByText(REFUSAL).waitFor();
+  await assertUnchanged(url, incarnation);
+
+  await page.reload();
   await opened.see(incarnation);
   await choose(opened, "More actions", "Delete stream…");
   await press("Delete stream");
