@@ -44,7 +44,7 @@ export function checkpoints(scene: Scene): Trait {
   /** Whether a snapshot or retention can have taken a checkpoint's messages, or the checkpoint. */
   function mayBeDropped(history: History, count: number): boolean {
     return scene.hadTrim || scene.trims || scene.compacts || history.wasLimited ||
-      !history.isSettled || history.published >= count;
+      !history.isSettled || history.published >= count || history.hadEmptySnapshot;
   }
 
   async function save(history: History): Promise<void> {

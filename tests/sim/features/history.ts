@@ -40,6 +40,8 @@ export class History implements Settings {
   published = 0;
   /** The same for the snapshots that the nodes have accepted, pending or not. */
   accepted = 0;
+  /** Whether a user has sent an empty snapshot, which drops even a later checkpoint. */
+  hadEmptySnapshot = false;
   /** The same for those that may not wait for workers, such as the repair of a fold. */
   forced = 0;
   /** Whether a limit may have deleted messages. */

@@ -60,6 +60,8 @@ export async function publish(history: History, count: number): Promise<void> {
   if (messages.slice(0, count).includes(POISON)) {
     history.forced = Math.max(history.forced, count);
   }
-  const request = stream.publishSnapshot(history.stateAfter(count), history.offsetAfter(count));
+  const state = history.stateAfter(count);
+  if (state instanceof Uint8Array && state.length === 0) history.hadEmptySnapshot = true;
+  const request = stream.publishSnapshot(state, history.offsetAfter(count));
   if (await unless(/fold_publishes/, request)) history.accepted = Math.max(history.accepted, count);
 }
