@@ -24,8 +24,8 @@ for (const [kind, path] of Object.entries(READS)) {
       await site.pause(70_000);
       assert.equal((await operator.status())?.code, "cold_failing");
       for (const endMs = site.nowMs + 45_000; site.nowMs < endMs; await site.pause(1_000)) {
-        const text = await fetch(url + path).then((one) => one.text()).catch(() => "cut off");
-        assert.match(text, kind === "bootstrap" ? /cut off/ : /cold_unavailable/);
+        const text = await fetch(url + path).then((one) => one.text());
+        assert.match(text, /cold_unavailable/);
       }
       assert.equal((await operator.status())?.code, "requests_failing");
       assert.equal((await (await fetch(`${url}/__ursula/health`)).json()).severity, "page");
