@@ -20,15 +20,17 @@ const INSTALL_MS_MAX = 300_000;
 
 /** Runs a command and returns its output. */
 export async function run(cwd: string, command: readonly string[], env = {}): Promise<string> {
-  const [program = "", ...args] = command;
+  const [program = "", ...args] = command, signal = AbortSignal.timeout(INSTALL_MS_MAX);
   const { success, stdout, stderr } = await new Deno.Command(program, {
     args,
     cwd,
     env: { NO_COLOR: "1", ...env },
     stdin: "null",
-    signal: AbortSignal.timeout(INSTALL_MS_MAX),
+    signal,
   }).output();
   const text = new TextDecoder();
+  // Some programs exit with 0 when they are stopped.
+  assert.ok(!signal.aborted, `${command.join(" ")} took more than ${INSTALL_MS_MAX} ms`);
   assert.ok(success, `${command.join(" ")}\n${text.decode(stdout)}\n${text.decode(stderr)}`);
   return text.decode(stdout);
 }
