@@ -63,7 +63,8 @@ Deno.test("Metro bundles the app of the Expo guide, and Hermes compiles it", asy
   await mkdir(`${installed}/tmp`, { recursive: true });
   const env = { CI: "1", EXPO_OFFLINE: "1", EXPO_NO_TELEMETRY: "1", TMPDIR: `${installed}/tmp` };
   const command = ["node", "node_modules/expo/bin/cli", "export", "--platform", "android"];
-  await run(installed, command, env);
+  // On two cores, Metro would use one thread, which takes minutes beside other tests.
+  await run(installed, [...command, "--max-workers", "3"], env);
   const metadata = JSON.parse(await readFile(`${installed}/dist/metadata.json`, "utf8"));
   const bytecode = await readFile(`${installed}/dist/${metadata.fileMetadata.android.bundle}`);
   for (const text of ["Try again", "ursula-unsent:", "stream-next-offset"]) {
