@@ -29,10 +29,11 @@ export const REQUEST_BYTES: number = 4 * 1024;
 export const BATCH_COST = 256;
 /**
  * Larger batches cost less per write, but each write waits for a few of them. So they are this many
- * times smaller for `SHARED_MS` after different callers have used the queue. That doesn't apply to
- * the fixed cost of early writes, which take so little time that full batches delay nobody more.
+ * times smaller for `SHARED_MS` after different callers have used the queue.
  */
 export const SHARED_FACTOR = 4;
+/** While more early writes than this wait, the shard needs the pace of their full batches. */
+export const LONG_BACKLOG = 2_048;
 const SHARED_MS = 10_000;
 /**
  * How many callers without a backlog may each start a small write between two batches. In a batch,
@@ -116,6 +117,8 @@ export class WriteQueue {
   readonly #ahead = new Set<string>();
   /** What the writes that start in the current batch may still cost. */
   #costLeft = 0;
+  /** How many of the waiting writes are early. */
+  #earlyCount = 0;
   #timer: Timer | undefined;
   #isScheduled = false;
   #isResuming = false;
@@ -170,6 +173,7 @@ export class WriteQueue {
    * @param waitedMs for how long the write has already waited for memory
    */
   addEarly(caller: string, key: string, bytes: number, waitedMs: number, early: EarlyWrite): void {
+    this.#earlyCount++;
     this.#wait({
       key,
       group: this.#options.groupOf(key),
@@ -275,11 +279,16 @@ export class WriteQueue {
     this.#isResuming = false;
     for (const write of this.#costLeft > 0 ? this.#waiting.take(isReady) : []) {
       this.#takeTurn(write, nowMs);
-      this.#costLeft -= nowMs < this.#sharedUntilMs ? sharedCostOf(write) : write.cost;
+      this.#costLeft -= nowMs < this.#sharedUntilMs ? this.#sharedCostOf(write) : write.cost;
       if (this.#costLeft <= 0) break;
     }
     if (this.#costLeft <= 0 || this.#created.size > 0) this.#schedule();
   };
+
+  #sharedCostOf({ cost, early }: Waiter): number {
+    const isInFullBatch = early !== undefined && this.#earlyCount > LONG_BACKLOG;
+    return isInFullBatch ? 1 + (cost - 1) * SHARED_FACTOR : cost * SHARED_FACTOR;
+  }
 
   #isReady(write: Waiter, nowMs: number): boolean {
     return this.#options.admission.hasRoom(write, nowMs, nowMs < this.#sharedUntilMs) &&
@@ -320,6 +329,7 @@ export class WriteQueue {
       if (!isPrepared && line !== undefined) this.#resume(line);
       isPrepared = true;
     };
+    this.#earlyCount--;
     this.#options.admission.enter(write, nowMs);
     write.early.handle({
       use: <Result>(exchange: Exchange, propose: () => Promise<Result>) => {
@@ -367,6 +377,7 @@ export class WriteQueue {
    */
   #answer(write: Waiter, respond: (exchange: Exchange) => Reply): void {
     if (write.early === undefined) return write.resolve(respond(write.exchange));
+    this.#earlyCount--;
     write.early.handle({ use: (exchange) => Promise.resolve(respond(exchange)), end() {} });
   }
 
@@ -421,10 +432,6 @@ async function askForSignal({ request }: Exchange): Promise<void> {
 
 function costOf(bytes: number): number {
   return 1 + bytes / BYTES_PER_COST;
-}
-
-function sharedCostOf({ cost, early }: Waiter): number {
-  return early === undefined ? cost * SHARED_FACTOR : 1 + (cost - 1) * SHARED_FACTOR;
 }
 
 function memoryBytesOf(bytes: number): number {

@@ -12,6 +12,7 @@ import {
   AHEAD_MAX,
   BATCH_COST,
   type EarlyWrite,
+  LONG_BACKLOG,
   REJECTION_DELAY_MS,
   REQUEST_BYTES,
   SHARED_FACTOR,
@@ -98,12 +99,14 @@ Deno.test("a few callers without a backlog start one write ahead of each batch",
   }
 });
 
-Deno.test("with several callers, only small writes from the lobby start in full batches", async () => {
-  for (const [bytes, batch] of [[0, BATCH_COST], [BYTES_PER_COST, 52]] as const) {
+Deno.test("with several callers, only a long backlog of small writes starts in full batches", async () => {
+  const long = 2 * LONG_BACKLOG;
+  const cases = [[long, 0, BATCH_COST], [long, BYTES_PER_COST, 52], [1_000, 0, 64]] as const;
+  for (const [count, bytes, batch] of cases) {
     const clock = new SimClock(), queue = givenWriteQueue({ clock, groupOf: Number });
     let started = 0;
     const early: EarlyWrite = { handle: (turn) => (started++, turn.end()) };
-    for (let n = 0; n < 1_000; n++) queue.addEarly(`${n % 2}`, `${n}`, bytes, 0, early);
+    for (let n = 0; n < count; n++) queue.addEarly(`${n % 2}`, `${n}`, bytes, 0, early);
     started = 0;
     while (started === 0) await clock.step();
     assert.equal(started, batch);
