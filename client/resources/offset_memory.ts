@@ -5,9 +5,10 @@
  * @module
  */
 
+import { toOffset } from "../encoding/offsets.ts";
+
 /** Together, they take about 4 KiB. */
 const OFFSETS_MAX = 256;
-const BEGINNING = "0".repeat(20);
 
 /** What has a place in a stream, such as a batch. */
 export interface Placed {
@@ -57,7 +58,7 @@ export class OffsetMemory {
 
   /** Lets the next append begin a stream that this object has created. */
   noteCreation(): void {
-    this.noteEnd(BEGINNING, undefined);
+    this.noteEnd(toOffset(0), undefined);
   }
 
   /** Returns the incarnation for a state at this offset, or undefined if it is from elsewhere. */

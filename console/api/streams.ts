@@ -10,7 +10,6 @@ import { isJson } from "../../client/encoding/content.ts";
 import * as paths from "../../client/encoding/path.ts";
 import { readLast } from "../../client/reading/page.ts";
 import { createReader, type OpenOptions, type Reader } from "../../client/reading/reader.ts";
-import { OffsetMemory } from "../../client/resources/offset_memory.ts";
 import { type StreamRef, streamRef } from "../../client/resources/stream_ref.ts";
 import type { Message } from "../messages/message.ts";
 import { measureRead, withCause } from "./causes.ts";
@@ -295,10 +294,10 @@ export interface ExactStream extends Pick<Stream<string | Uint8Array>, "last"> {
 
 /** Returns the readers of a stream. JSON stays text, because `1.0` would become `1`. */
 export function exactStream(name: StreamName): ExactStream {
-  const stream = refOf(name), memory = new OffsetMemory();
+  const stream = refOf(name);
   return {
-    open: (options) => createReader(stream, options, memory),
-    last: async (count, options = {}) => memory.keep(await readLast(stream, count, options)),
+    open: (options) => createReader(stream, options),
+    last: (count, options = {}) => readLast(stream, count, options),
   };
 }
 
